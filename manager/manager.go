@@ -32,6 +32,7 @@ import (
 	"kiosc/manager/control/imagearchive"
 	"kiosc/manager/control/operation"
 	"kiosc/manager/control/snapshots"
+	"kiosc/manager/control/supply"
 	"kiosc/manager/control/tasks"
 	"kiosc/manager/control/usage"
 	"kiosc/manager/control/visits"
@@ -283,23 +284,21 @@ func (m *Manager) assembleDispatch() {
 	m.assembleArchive()
 	m.assembleSnapshots()
 	m.dispatcher = dispatch.New(dispatch.Config{
-		Node:          m.node,
-		Self:          m.node.ID(),
-		Store:         m.store,
-		Agents:        m.hub,
-		Transfers:     m.hub,
-		ImageFallback: m.archive.Load,
-		Bundles:       m.bundles,
-		Dependencies:  m.newInstaller(),
-		Snapshots:     m.snapshots,
-		Tell:          m.peers.Tell,
-		Key:           m.own.Keys,
-		LastSeen:      func(node string) dispatch.LastContact { return m.nodes.HostSeen(node) },
-		Scarce:        func() bool { return m.nodes.Scarce() },
-		Settings:      cfg.dispatchSettings(),
-		AppsAtRoot:    cfg.Web.Apps != nil,
-		FileHost:      cfg.Site.Files.Host(),
-		Logger:        cfg.Logger,
+		Node:       m.node,
+		Self:       m.node.ID(),
+		Store:      m.store,
+		Agents:     m.hub,
+		Transfers:  m.hub,
+		Supply:     supply.Sources{Images: m.archive.Load, Bundles: m.bundles, Dependencies: m.newInstaller()},
+		Snapshots:  m.snapshots,
+		Tell:       m.peers.Tell,
+		Key:        m.own.Keys,
+		LastSeen:   func(node string) dispatch.LastContact { return m.nodes.HostSeen(node) },
+		Scarce:     func() bool { return m.nodes.Scarce() },
+		Settings:   cfg.dispatchSettings(),
+		AppsAtRoot: cfg.Web.Apps != nil,
+		FileHost:   cfg.Site.Files.Host(),
+		Logger:     cfg.Logger,
 	})
 }
 

@@ -55,6 +55,8 @@ type Host struct {
 	// reports whether it asks for those of an order again.
 	SupportsBundles bool
 	LacksBundles    func(*wire.Order) bool
+	// LacksImage, if set, makes it ask for the image of an order.
+	LacksImage func(*wire.Order) bool
 	// Away tells whether the host's Docker Engine doesn't answer, from any goroutine; nil for never.
 	Away func() bool
 	// Disk is the room for Docker's data, and Fails why the host can't do an order; empty where it can. They are called
@@ -466,6 +468,11 @@ func (h *Host) do(m *wire.Order) *wire.Report {
 		h.seq++
 		return &wire.Report{Seq: h.seq, Container: m.Container, Generation: m.Generation, State: "pulling",
 			NeedsBundles: true}
+	}
+	if h.LacksImage != nil && h.LacksImage(m) {
+		h.seq++
+		return &wire.Report{Seq: h.seq, Container: m.Container, Generation: m.Generation, State: "pulling",
+			NeedsImage: true, FailureMsg: "the pull has failed"}
 	}
 	if h.Fails != nil {
 		if why := h.Fails(m); why != "" {

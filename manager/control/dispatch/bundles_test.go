@@ -21,6 +21,7 @@ import (
 	"kiosc/cluster/transfer"
 	"kiosc/cluster/wire"
 	"kiosc/manager/control/dispatch"
+	"kiosc/manager/control/supply"
 	"kiosc/manager/managertest/memory"
 )
 
@@ -68,7 +69,9 @@ func runWithBundles(t *testing.T, test func(t *testing.T, s *bundleSite)) {
 }
 
 func (s *bundleSite) leader(id string) *leader {
-	return s.manager(id, func(cfg *dispatch.Config) { cfg.Transfers, cfg.Bundles, cfg.Dependencies = s, s, s })
+	return s.manager(id, func(cfg *dispatch.Config) {
+		cfg.Transfers, cfg.Supply = s, supply.Sources{Bundles: s, Dependencies: s}
+	})
 }
 
 func (s *bundleSite) with(f func()) {

@@ -8,8 +8,8 @@ import (
 	"kiosc/cluster/state"
 	"kiosc/cluster/transfer"
 	"kiosc/cluster/wire"
-	"kiosc/manager/control/imagecopy"
 	"kiosc/manager/control/moves"
+	"kiosc/manager/control/supply"
 )
 
 // Node is this manager's part in the Raft cluster; *consensus.Node is one.
@@ -41,11 +41,8 @@ type Config struct {
 	Transfers transfer.Runner
 	// Snapshots restores volumes. It is optional if there are none.
 	Snapshots moves.Snapshots
-	// ImageFallback is the last source for an image. It is optional.
-	ImageFallback imagecopy.Fallback
-	// Bundles is optional if there are none. Without Dependencies, install commands are ignored.
-	Bundles      Bundles
-	Dependencies Dependencies
+	// Supply has the images and bundles that no Docker host has.
+	Supply supply.Sources
 	// Tell sends a message to the other managers, without waiting.
 	Tell func(msg any)
 	// Key opens what service sealed.
@@ -73,7 +70,6 @@ type Dispatcher struct {
 	progress progresses
 	changed  chan struct{} // has a value when the leader should reconcile again
 	counts   *counts
-	images   *imagecopy.Supplier
 
 	mu      sync.Mutex
 	leading *leadership            // nil while this manager doesn't lead
@@ -91,7 +87,6 @@ func New(cfg Config) *Dispatcher {
 		progress: progresses{of: make(map[string]progress)},
 		changed:  make(chan struct{}, 1),
 		counts:   newCounts(),
-		images:   imagecopy.New(cfg.Transfers, cfg.ImageFallback),
 	}
 }
 

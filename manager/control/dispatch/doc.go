@@ -2,7 +2,8 @@
 //
 // On the leader it keeps one order stream per agent: it places instances, sends pending actions, stores the agents'
 // reports, and moves instances off hosts that are down or draining. On every manager it tracks the progress of actions.
-// It has no stored state of its own, never calls Docker and never changes what users requested.
+// It has no stored state of its own, never calls Docker and never changes what users requested. Package supply brings
+// hosts their images and bundles.
 //
 // Invariants:
 //   - Only the leader sends orders, with its Raft term, after it has applied all earlier commits.
@@ -11,7 +12,6 @@
 //     lease has expired by then.
 //   - A drain stops an app only after the target has its image and bundles. The reconcile loop never waits for a
 //     transfer.
-//   - A host is sent only the bundles of instances that are placed on it or are moving to it.
 //   - A host's volumes are reconciled before it receives orders, and no order mounts another user's personal volume.
 //   - An order that may run a container follows its project's current egress policy on the stream. A restricted
 //     project runs only on hosts that have verified enforcement, and is evicted from those that are known to lack it.

@@ -32,7 +32,7 @@ func (d *Dispatcher) Hosts() map[string]wire.HostStatus {
 		if host.ready && !host.dockerAway.IsZero() {
 			status.DockerAway = time.Since(host.dockerAway)
 		}
-		status.Images, status.EgressVerified = s.drainImages(), host.egress.verified()
+		status.Images, status.EgressVerified = s.lead.supply.RescueStatus(s.node), host.egress.verified()
 		hosts[s.node] = status
 	}
 	return hosts

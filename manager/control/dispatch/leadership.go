@@ -8,6 +8,7 @@ import (
 	"kiosc/cluster/fault"
 	"kiosc/cluster/state"
 	"kiosc/manager/control/moves"
+	"kiosc/manager/control/supply"
 )
 
 // reconcileEvery is how often the leader looks at everything without being woken. Grace periods and deadlines are
@@ -25,12 +26,11 @@ type leadership struct {
 	began time.Time
 
 	failures      *startFailures
+	supply        *supply.Supplier
 	mover         *moves.Mover
 	nextDrainPass time.Time
 	nextEviction  time.Time
 	blocked       blockedAttempts
-	images        imageWork
-	deliveries    deliveries
 
 	running  sync.WaitGroup // streams
 	mu       sync.Mutex
@@ -45,11 +45,8 @@ func newLeadership(d *Dispatcher) *leadership {
 		began:    time.Now(),
 		draining: make(map[string]time.Time),
 		failures: newStartFailures(),
-		images:   newImageWork(),
 		streams:  make(map[string]*orderStream),
-
-		blocked:    blockedAttempts{of: make(map[string]*blockedInstance)},
-		deliveries: deliveries{of: make(map[string]*delivery)},
+		blocked:  blockedAttempts{of: make(map[string]*blockedInstance)},
 	}
 }
 
@@ -59,8 +56,8 @@ func (l *leadership) run(ctx context.Context) {
 	defer l.d.counts.setUnplaced(nil)
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
+	l.startSupply(ctx)
 	l.startMover(ctx)
-	l.running.Go(func() { l.pruneBundles(ctx) })
 	l.running.Go(func() { l.storeNetworkReports(ctx) })
 	pending, stop := l.d.store.Watch(state.TopicPending, state.TopicEgress)
 	defer stop()
@@ -97,13 +94,12 @@ func (l *leadership) reconcile(ctx context.Context) error {
 	}
 	l.forgetDone(v.pending, v.deletions)
 	l.sendVolumeOrders(v.deletions)
-	l.images.forget(&v)
-	l.deliveries.forget(v.pending)
+	l.supply.Retain(v.pending, v.leaving)
 	p := l.placer(&v)
 	if evicted, err := p.evict(ctx); err != nil || evicted { // the view is outdated, and the change causes another pass
 		return err
 	}
-	p.rescueImages(ctx)
+	l.supply.Rescue(p.hosts)
 	for _, c := range v.pending {
 		if err := p.advance(ctx, &c); err != nil {
 			return err
@@ -249,7 +245,6 @@ func (l *leadership) openStreams(ctx context.Context, agents []state.Node) {
 			lead:   l,
 			node:   n.ID,
 			cancel: cancel,
-			loads:  make(chan struct{}, maxLoads),
 			host:   hostStatus{seen: l.d.lastSeen(n.ID, l.began)},
 		}
 		l.streams[n.ID] = s

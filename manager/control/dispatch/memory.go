@@ -68,7 +68,7 @@ func (p *placer) freeMemory(ctx context.Context, c *state.Instance) error {
 		if restricted && !slices.Contains(only, id) || slices.Contains(p.tried.of(c.ID, c.Status.Generation), id) {
 			continue
 		}
-		units, err := p.blocking(want, *p.hosts[id])
+		units, err := p.blocking(c, want, *p.hosts[id])
 		if err != nil {
 			return err
 		}
@@ -82,13 +82,14 @@ func (p *placer) freeMemory(ctx context.Context, c *state.Instance) error {
 }
 
 // blocking returns the suspended units whose stop would let an instance run on a host, or nothing.
-func (p *placer) blocking(want schedule.Want, host schedule.Host) (units []*state.Unit, _ error) {
+func (p *placer) blocking(c *state.Instance, want schedule.Want,
+	host schedule.Host) (units []*state.Unit, _ error) {
 	id, reserved := host.Node.ID, host.Usage.MemoryBytes
 	fits := func(reserved int64) bool {
 		host.Usage.MemoryBytes = reserved
-		return schedule.Against(want, schedule.Without(want, p.readmit(want.Instance, host))) == ""
+		return schedule.Against(want, schedule.Without(want, p.readmit(c, host))) == ""
 	}
-	if slices.Contains(p.stale[want.ID], id) || fits(reserved) || !fits(0) {
+	if slices.Contains(p.stale[c.ID], id) || fits(reserved) || !fits(0) {
 		return nil, nil
 	}
 	candidates, err := p.stoppable(id)
@@ -99,7 +100,7 @@ func (p *placer) blocking(want schedule.Want, host schedule.Host) (units []*stat
 				reserved -= in.Spec.ReservedMemory
 			}
 		}
-		if reserved == before || u.ID == want.Container {
+		if reserved == before || u.ID == c.Container {
 			reserved = before
 			continue
 		}

@@ -1,21 +1,20 @@
 package dispatch
 
 import (
-	"context"
 	"errors"
 	"fmt"
 
 	"kiosc/cluster/msg"
 	"kiosc/cluster/state"
 	"kiosc/cluster/wire"
+	"kiosc/manager/control/supply"
 )
 
 // sentOrder is what tells one order for a container from another.
 type sentOrder struct {
 	generation, placement uint64
 	action                state.Action
-	supplied              bool
-	attempt               int // of its delivery
+	round                 supply.Round
 }
 
 func (o sentOrder) starts() bool { return o.action == state.Start || o.action == state.Restart }
@@ -24,18 +23,15 @@ func (o sentOrder) starts() bool { return o.action == state.Start || o.action ==
 var errSpec = msg.Error("the container's settings are not valid")
 
 // sendOrder sends the container's current order unless this stream has carried it before.
-func (s *orderStream) sendOrder(ctx context.Context, c *state.Instance, name string) error {
-	supply, _ := s.lead.images.supplyOf(c)
-	next := sentOrder{c.Status.Generation, c.Placement, c.Status.Action, supply.done, 0}
-	var bundles *delivery
-	if next.starts() && s.d.hasBundles(c) {
-		if !s.status().supportsBundles { // the placer shows why
+func (s *orderStream) sendOrder(c *state.Instance, name string) error {
+	next := sentOrder{generation: c.Status.Generation, placement: c.Placement, action: c.Status.Action}
+	var supplied supply.Addition
+	if next.starts() {
+		var ready bool
+		if supplied, ready = s.lead.supply.Has(c, s.node); !ready {
 			return nil
 		}
-		if bundles = s.deliver(ctx, c); bundles == nil {
-			return nil
-		}
-		next.attempt = bundles.attempt
+		next.round = supplied.Round
 	}
 	s.mu.Lock()
 	due := s.host.ready && s.sent[c.ID] != next
@@ -66,12 +62,7 @@ func (s *orderStream) sendOrder(ctx context.Context, c *state.Instance, name str
 	if err != nil {
 		return err
 	}
-	if next.starts() && s.status().supportsTransfers && s.d.hasLevel(state.ReleaseA3110a68) {
-		supply.addTo(&spec)
-	}
-	if bundles != nil {
-		bundles.addTo(&spec)
-	}
+	supplied.AddTo(&spec)
 	s.d.setProgress(c, msg.New("Waiting for the Docker host %s.", name), -1)
 	if err := s.writeOrder(c, s.order(c, c.Status.Action, spec)); err != nil {
 		return fmt.Errorf("sending an order: %w", err)

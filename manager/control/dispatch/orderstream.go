@@ -4,11 +4,11 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"math/rand/v2"
 	"sync"
 	"sync/atomic"
 	"time"
 
+	"kiosc/cluster/backoff"
 	"kiosc/cluster/datamount"
 	"kiosc/cluster/msg"
 	"kiosc/cluster/wire"
@@ -22,12 +22,12 @@ const (
 	writeTimeout = 30 * time.Second
 	// inventoryTimeout bounds how long a host may take to list what it has.
 	inventoryTimeout = 60 * time.Second
-	// The wait before another try to reach an agent doubles from the first to the last; a new route ends it.
-	firstRetry = 100 * time.Millisecond
-	lastRetry  = 2 * time.Second
 	// maxReports bounds the reports of one agent that wait to be stored.
 	maxReports = 256
 )
+
+// reconnects are the delays between attempts to reach an agent. A new route ends one early.
+var reconnects = backoff.Policy{First: 100 * time.Millisecond, Max: 2 * time.Second}
 
 // orderStream is the leader's stream of orders with one agent, opened again whenever it breaks.
 type orderStream struct {
@@ -35,7 +35,6 @@ type orderStream struct {
 	lead   *leadership
 	node   string
 	cancel context.CancelFunc
-	loads  chan struct{} // a semaphore for bundle transfers
 
 	writing sync.Mutex // one writer at a time
 	egress  egressSent
@@ -60,8 +59,9 @@ type orderStream struct {
 
 // hostStatus is how a host stands, as its stream of orders shows.
 type hostStatus struct {
-	ready bool      // the inventory is in; orders may go out
-	seen  time.Time // when the host was last heard
+	session uint64    // counts the streams
+	ready   bool      // the inventory is in; orders may go out
+	seen    time.Time // when the host was last heard
 	// dockerAway is since when its Docker Engine has not answered; zero where it does.
 	dockerAway time.Time
 	disk       wire.DiskSpace // for Docker's data
@@ -85,7 +85,7 @@ type hostStatus struct {
 
 // run talks with the agent until ctx ends, by whatever route there is.
 func (s *orderStream) run(ctx context.Context) {
-	wait := firstRetry
+	failures := 0
 	for attempt := 0; ctx.Err() == nil; attempt++ {
 		routes, changed := s.d.cfg.Agents.Routes(s.node)
 		began := time.Now()
@@ -94,15 +94,14 @@ func (s *orderStream) run(ctx context.Context) {
 			err := s.serve(ctx, route)
 			s.d.logger.Debug("an order stream was closed", "node", s.node, "through", route, "reason", err)
 		}
-		if time.Since(began) > lastRetry {
-			wait = firstRetry
+		if failures++; time.Since(began) > reconnects.Max {
+			failures = 1
 		}
 		select {
 		case <-changed:
-		case <-time.After(wait/2 + rand.N(wait/2)):
+		case <-time.After(backoff.Jitter(reconnects.Delay(failures))):
 		case <-ctx.Done():
 		}
-		wait = min(2*wait, lastRetry)
 	}
 }
 
@@ -145,6 +144,7 @@ func (s *orderStream) begin(stream *wire.Stream, direct bool) {
 	s.stream, s.sent, s.host.ready, s.removals = stream, make(map[string]sentOrder), false, 0
 	s.host.dataSources, s.host.supportsEntrypoint, s.host.supportsBundles = nil, false, false
 	s.direct = direct
+	s.host.session++
 }
 
 func (s *orderStream) end() {

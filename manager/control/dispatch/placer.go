@@ -90,7 +90,7 @@ func (p *placer) pick(c *state.Instance) (id string, reason msg.Text) {
 	}
 	want := p.want(c)
 	want.Siblings = p.siblings(c)
-	p.preferImage(&want)
+	p.lead.supply.Prefer(c, &want)
 	if id, reason = schedule.Pick(want, hosts); id == "" {
 		p.against = schedule.Why(want, hosts)
 	}
@@ -112,7 +112,11 @@ func (p *placer) siblings(c *state.Instance) (byNode map[string]int) {
 	if err != nil {
 		p.d.logger.Error("placing an instance without regard to other replicas", "container", c.ID, "error", err)
 	}
-	p.lead.images.addMovingSiblings(c, byNode)
+	if c.Spec.Replicated() && byNode != nil {
+		for _, node := range p.lead.supply.Arriving(c) {
+			byNode[node]++
+		}
+	}
 	return byNode
 }
 
@@ -131,10 +135,11 @@ func (p *placer) wait(c *state.Instance, reason msg.Text) {
 
 func (p *placer) want(c *state.Instance) schedule.Want {
 	return schedule.Want{
-		Instance:   c,
+		Spec:       &c.Spec,
+		Node:       c.Node,
 		Homes:      p.homes[c.ID],
 		Data:       p.data[c.ID],
-		Bundles:    p.d.hasBundles(c),
+		Bundles:    p.lead.supply.HasBundles(c),
 		Restricted: p.restricted(c.Project),
 	}
 }
@@ -168,10 +173,10 @@ func (p *placer) advance(ctx context.Context, c *state.Instance) error {
 	host := p.hosts[c.Node]
 	starts := c.Status.Action == state.Start || c.Status.Action == state.Restart
 	switch {
-	case c.Node == "" && !p.locateImage(ctx, c):
+	case c.Node == "" && !p.locateImage(c):
 		return nil
 	case c.Node == "":
-		p.followImage(c)
+		p.restrict(c, p.lead.supply.Targets(c).Chosen())
 		return p.place(ctx, c, "")
 	case host == nil || host.Node.Health == state.Down:
 		return p.failOver(ctx, c)
@@ -183,9 +188,12 @@ func (p *placer) advance(ctx context.Context, c *state.Instance) error {
 		}
 	case p.hasBetterHost(c, host):
 		return p.place(ctx, c, "")
-	case starts && host.Away == "" && p.lead.images.awaitsImage(c):
-		return p.supplyImage(ctx, c, host)
 	case starts && host.Away == "":
+		if others, copying := p.lead.supply.Alternatives(c); p.restrict(c, others) {
+			return p.place(ctx, c, "")
+		} else if copying {
+			break
+		}
 		// Sticky, because the image is there, as long as the host will have it.
 		if why := p.unfit(c, *host); why != "" {
 			return p.place(ctx, c, why)
@@ -264,7 +272,7 @@ func (p *placer) failOver(ctx context.Context, c *state.Instance) error {
 	command := &state.ContainerLost{Container: c.ID, Generation: c.Status.Generation, From: c.Node,
 		At: time.Now().UTC()}
 	if !c.Status.Pending() || c.Status.Action != state.Delete && c.Status.Action != state.Stop {
-		if !p.locateImage(ctx, c) {
+		if !p.locateImage(c) {
 			return nil
 		}
 		id, reason := p.pick(c)
@@ -304,11 +312,9 @@ func (p *placer) evacuate(ctx context.Context, c *state.Instance) error {
 	if err != nil || indispensable {
 		return err
 	}
-	id := p.pickWithImage(ctx, c)
-	if id == "" {
+	if p.drainTarget(c) == "" {
 		return nil
 	}
-	p.reserve(c, id)
 	_, err = p.d.node.Propose(ctx, &state.ContainerMoveRequested{
 		Container:  c.ID,
 		Generation: c.Status.Generation,
@@ -328,7 +334,7 @@ func (p *placer) order(ctx context.Context, c *state.Instance, host *schedule.Ho
 		p.d.setProgress(c, msg.New("Waiting for its Docker host. %s", host.Unenforced), -1)
 		return nil
 	}
-	err := p.lead.stream(c.Node).sendOrder(ctx, c, host.Node.Name)
+	err := p.lead.stream(c.Node).sendOrder(c, host.Node.Name)
 	if errors.Is(err, errSpec) {
 		return p.fail(ctx, c, msg.OfError(err))
 	}

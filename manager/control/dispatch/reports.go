@@ -65,10 +65,8 @@ func (s *orderStream) store(ctx context.Context, r *wire.Report) (news bool, err
 		s.d.counts.end(action, resultOf(r, c))
 	}
 	switch {
-	case r.NeedsImage:
-		return true, s.noteMissingImage(r)
-	case r.NeedsBundles:
-		s.noteMissingBundles(r)
+	case r.NeedsImage || r.NeedsBundles:
+		return true, s.noteMissing(r)
 	case r.Done && r.HostFault:
 		s.lead.failures.add(r.Container, r.Generation, s.node, msg.Stored(lastError(c.Lines), c.ReasonMsg))
 		s.d.wake()

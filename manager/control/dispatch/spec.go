@@ -15,6 +15,7 @@ import (
 	"kiosc/cluster/spec"
 	"kiosc/cluster/state"
 	"kiosc/cluster/wire"
+	"kiosc/manager/control/supply"
 )
 
 // placeholders replaces what stands for the app's base URL, for the visitor of an own instance, and for what was chosen
@@ -107,7 +108,7 @@ func (d *Dispatcher) spec(c *state.Instance) (spec wire.Spec, err error) {
 		if err := addProbe(tx, c, &spec, d.cfg.AppsAtRoot); err != nil {
 			return err
 		}
-		if spec.Registry, err = d.login(tx, c); err != nil {
+		if spec.Registry, err = d.login(tx, supply.AppOf(c)); err != nil {
 			return err
 		}
 		if spec.Volumes, err = mountedVolumes(tx, c); err != nil {
@@ -178,7 +179,7 @@ func volumes(of []spec.VolumeMount) (list []wire.Volume) {
 
 // login returns the container's own registry login, or else the project's; nil for none. An instance of an earlier
 // revision may no longer have its password.
-func (d *Dispatcher) login(tx *state.Tx, c *state.Instance) (*wire.RegistryLogin, error) {
+func (d *Dispatcher) login(tx *state.Tx, c supply.App) (*wire.RegistryLogin, error) {
 	host, key := state.RegistryOf(c.Spec.Image()), c.Spec.RegistrySecret()
 	if sealed := c.Secrets[key]; sealed != nil {
 		return d.openLogin(host, c.Spec.RegistryUser, sealed, state.SecretContext(c.Container, key))
@@ -231,7 +232,7 @@ func specOf(c *state.Instance, v *visitor, key Opener, appsAtRoot bool, fileHost
 				maxExpanded>>20))
 	}
 	heartbeat, _ := c.Spec.Heartbeat()
-	exact, pull := imageOf(c)
+	image := supply.ImageOf(c)
 	return wire.Spec{
 		Heartbeat:      heartbeat,
 		Ready:          ready(c),
@@ -252,9 +253,9 @@ func specOf(c *state.Instance, v *visitor, key Opener, appsAtRoot bool, fileHost
 		SharedMemory:   c.Spec.SharedMemory,
 		GPUs:           c.Spec.GPUs,
 		ReadOnlyRoot:   c.Spec.ReadOnlyRoot,
-		PullPolicy:     string(pull),
-		Exact:          exact,
-		Replaces:       replacedImage(c),
+		PullPolicy:     image.PullPolicy,
+		Exact:          image.Exact,
+		Replaces:       image.Replaces,
 		Labels:         c.Spec.Labels,
 	}, nil
 }
@@ -410,40 +411,4 @@ func pythonQuote(s string) string {
 	}
 	out.WriteRune(quote)
 	return out.String()
-}
-
-// imageOf returns the exact image of an instance's next start, if it has one, and the pull policy for that start.
-func imageOf(in *state.Instance) (*wire.ExactImage, spec.PullPolicy) {
-	image, ok := in.ExactImage()
-	switch {
-	case !ok && in.PullsNew():
-		return nil, spec.PullAlways
-	case !ok:
-		return nil, in.Spec.PullPolicy
-	}
-	exact := &wire.ExactImage{ID: image.ID, Digest: image.Digest, Pinned: image == in.Status.Pinned}
-	if exact.Pinned && exact.Digest == "" {
-		// Older agents ignore Pinned, and use the tag unless there is a digest. With this one, they fail instead.
-		exact.Digest = exact.ID
-		return exact, spec.PullNever
-	}
-	return exact, in.Spec.PullPolicy
-}
-
-// replacedImage returns wire.Spec.Replaces. Only the agent can tell whether a recorded digest is really a registry's.
-func replacedImage(in *state.Instance) *wire.FormerImage {
-	if _, exact := in.ExactImage(); exact || in.Spec.PullPolicy == spec.PullAlways ||
-		in.Spec.PullPolicy == spec.PullNever {
-		return nil
-	}
-	var former wire.FormerImage
-	if in.Status.Used.Name == in.Spec.Image() {
-		former = wire.FormerImage{ID: in.Status.Used.ID, Digest: in.Status.Used.Digest,
-			Local: in.Status.Used.Digest == ""}
-	}
-	// A pool has no exact image from "Update image" until an instance has started, even if it is restarted meanwhile.
-	if !in.Status.NewImage && !former.Local {
-		return nil
-	}
-	return &former
 }

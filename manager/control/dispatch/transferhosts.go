@@ -81,8 +81,5 @@ func (l *leadership) HasVisitors(host *state.Node, instances []state.Instance) b
 // ProvideImage implements moves.Hosts.
 func (l *leadership) ProvideImage(ctx context.Context, node string, in *state.Instance,
 	progress func(msg.Text, int)) error {
-	if err := l.d.EnsureImage(ctx, in, node, progress); err != nil {
-		return err
-	}
-	return l.provideBundles(ctx, in, node, progress)
+	return l.supply.Provide(ctx, node, in, progress)
 }

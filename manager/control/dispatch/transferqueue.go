@@ -3,11 +3,13 @@ package dispatch
 import (
 	"context"
 	"errors"
+	"fmt"
 	"slices"
 	"time"
 
 	"kiosc/cluster/fault"
 	"kiosc/cluster/msg"
+	"kiosc/cluster/spec"
 	"kiosc/cluster/state"
 	"kiosc/manager/control/schedule"
 )
@@ -150,35 +152,38 @@ func preferring(hosts []schedule.Host, preferred func(schedule.Host) bool) []sch
 // wantsOf returns the placement requirements of the active instances, followed by those of the containers that could
 // start one. The result is never empty.
 func (p *placer) wantsOf(tx *state.Tx, t *state.VolumeTransfer, affected []state.Instance) ([]schedule.Want, error) {
-	instances := slices.DeleteFunc(slices.Clone(affected), func(in state.Instance) bool { return !in.Status.Active() })
+	var wants []schedule.Want
+	for i := range affected {
+		if in := &affected[i]; in.Status.Active() {
+			wants = append(wants, schedule.Want{Spec: &in.Spec, Node: in.Node})
+		}
+	}
 	volumes, seen := tx.Volumes(), make(map[string]bool)
 	for _, r := range t.Refs() {
 		v, err := volumes.Describe(r)
 		if err != nil {
-			return nil, err
+			return nil, fmt.Errorf("reading the volume %s: %w", r.Name, err)
 		}
 		for _, c := range v.Containers {
 			if !seen[c.ID] {
 				seen[c.ID] = true
 				c.Spec.ReservedMilliCPUs, c.Spec.ReservedMemory = 0, 0
-				instances = append(instances, state.Instance{Container: c.ID, Project: c.Project, Spec: c.Spec})
+				wants = append(wants, schedule.Want{Spec: &c.Spec})
 			}
 		}
 	}
-	var wants []schedule.Want
-	for _, in := range append(instances, state.Instance{}) {
-		data, err := tx.DataOf(in.Project, &in.Spec)
-		if fault.CodeOf(err) == fault.Internal {
-			return nil, err
-		}
-		policy, err := tx.EgressOf(in.Project)
-		if err != nil {
-			return nil, err
-		}
-		restricted := in.Project != "" && policy.Restricted
-		wants = append(wants, schedule.Want{Instance: &in, Data: data, Restricted: restricted})
+	policy, err := tx.EgressOf(t.Project)
+	if err != nil {
+		return nil, fmt.Errorf("reading the egress policy: %w", err)
 	}
-	return wants, nil
+	for i := range wants {
+		w := &wants[i]
+		w.Restricted = policy.Restricted
+		if w.Data, err = tx.DataOf(t.Project, w.Spec); fault.CodeOf(err) == fault.Internal {
+			return nil, fmt.Errorf("reading the data mounts: %w", err)
+		}
+	}
+	return append(wants, schedule.Want{Spec: &spec.Spec{}}), nil
 }
 
 func cannotTransfer(h *schedule.Host) msg.Text {

@@ -105,7 +105,7 @@ func (p *placer) colocate(ctx context.Context, c *state.Instance, volumes []stat
 // project's volume, because moving that would also move the personal volumes of all users. A host without any of them
 // is chosen only if the instance's definition or egress policy rules out theirs.
 func (p *placer) commonHost(c *state.Instance, volumes []state.Volume) string {
-	want := schedule.Want{Instance: c, Data: p.data[c.ID], Restricted: p.restricted(c.Project)}
+	want := schedule.Want{Spec: &c.Spec, Node: c.Node, Data: p.data[c.ID], Restricted: p.restricted(c.Project)}
 	var homes, shared []schedule.Host
 	for _, v := range volumes {
 		h := schedule.Without(want, *p.hosts[v.Host])

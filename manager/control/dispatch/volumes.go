@@ -258,8 +258,8 @@ func (s *orderStream) sendVolumeDeletion(d state.VolumeDeletion) error {
 		return nil
 	}
 	spec := wire.Spec{Project: d.Volume.Project, Volumes: []wire.Volume{{Name: d.Volume.Name, Evict: d.Evict}}}
-	in := &state.Instance{ID: d.ID, Status: state.Status{Generation: 1}}
-	if err := s.write(s.order(in, state.Delete, spec)); err != nil {
+	deletion := &wire.Order{Term: s.lead.term, Container: d.ID, Generation: 1, Action: string(state.Delete), Spec: spec}
+	if err := s.write(deletion); err != nil {
 		return err
 	}
 	s.mu.Lock()

@@ -11,11 +11,13 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"math"
 	"regexp"
 	"slices"
 	"sync"
 	"time"
 
+	"kiosc/cluster/limiter"
 	"kiosc/cluster/msg"
 	"kiosc/cluster/spec"
 	"kiosc/cluster/transfer"
@@ -79,10 +81,8 @@ type Supplied struct {
 type Supplier struct {
 	runner               transfer.Runner
 	fallback             Fallback
-	finds, pulls, copies chan struct{}
-
-	mu      sync.Mutex
-	loading map[[2]string]chan struct{} // by target and image; closed when the attempt ends
+	finds, pulls, copies *limiter.Limiter
+	loading              *limiter.Limiter // by target and image
 }
 
 // New returns a Supplier. fallback is optional.
@@ -90,10 +90,10 @@ func New(runner transfer.Runner, fallback Fallback) *Supplier {
 	return &Supplier{
 		runner:   runner,
 		fallback: fallback,
-		finds:    make(chan struct{}, maxFinds),
-		pulls:    make(chan struct{}, maxPulls),
-		copies:   make(chan struct{}, maxCopies),
-		loading:  make(map[[2]string]chan struct{}),
+		finds:    limiter.New(maxFinds),
+		pulls:    limiter.New(maxPulls),
+		copies:   limiter.New(maxCopies),
+		loading:  limiter.New(math.MaxInt, 1),
 	}
 }
 
@@ -105,7 +105,7 @@ func (s *Supplier) Find(ctx context.Context, image transfer.Image, hosts []Host)
 	holders := make([]Holder, len(hosts))
 	var running sync.WaitGroup
 	for i, host := range hosts {
-		release, err := acquire(ctx, s.finds)
+		release, err := s.finds.Wait(ctx)
 		if err != nil {
 			break
 		}
@@ -154,7 +154,7 @@ func (s *Supplier) Ensure(ctx context.Context, r Request) (Supplied, error) {
 func (s *Supplier) pull(ctx context.Context, r *Request, result *transfer.ImageResult) error {
 	text := msg.New("Pulling image %s on the Docker host %s", r.Image.Name, r.Target.Name)
 	r.Progress(text, -1)
-	release, err := acquire(ctx, s.pulls)
+	release, err := s.pulls.Wait(ctx)
 	if err != nil {
 		return err
 	}
@@ -248,7 +248,7 @@ func (s *Supplier) copyFrom(ctx context.Context, r *Request, holders []Holder) (
 func (s *Supplier) pipe(ctx context.Context, r *Request, source Host, image transfer.Image) error {
 	text := msg.New("Copying image %s from the Docker host %s to %s", image.Name, source.Name, r.Target.Name)
 	r.Progress(text, -1)
-	release, err := acquire(ctx, s.copies)
+	release, err := s.copies.Wait(ctx)
 	if err != nil {
 		return err
 	}
@@ -272,38 +272,15 @@ func verifiable(image transfer.Image) bool {
 
 // lock serializes requests for one image name on one host, so that concurrent starts share one copy.
 func (s *Supplier) lock(ctx context.Context, r *Request) (release func(), err error) {
-	key, mine := [2]string{r.Target.ID, r.Image.Name}, make(chan struct{})
-	for {
-		s.mu.Lock()
-		other := s.loading[key]
-		if other == nil {
-			s.loading[key] = mine
-		}
-		s.mu.Unlock()
-		if other == nil {
-			return func() {
-				s.mu.Lock()
-				defer s.mu.Unlock()
-				delete(s.loading, key)
-				close(mine)
-			}, nil
-		}
-		r.Progress(msg.New("Waiting for a copy of image %s to the Docker host %s", r.Image.Name, r.Target.Name), -1)
-		select {
-		case <-other:
-		case <-ctx.Done():
-			return nil, fmt.Errorf("waiting for another copy: %w", ctx.Err())
-		}
+	key := r.Target.ID + " " + r.Image.Name
+	if release, err = s.loading.Try(key); err == nil {
+		return release, nil
 	}
-}
-
-func acquire(ctx context.Context, slots chan struct{}) (release func(), err error) {
-	select {
-	case slots <- struct{}{}:
-		return func() { <-slots }, nil
-	case <-ctx.Done():
-		return nil, ctx.Err()
+	r.Progress(msg.New("Waiting for a copy of image %s to the Docker host %s", r.Image.Name, r.Target.Name), -1)
+	if release, err = s.loading.Wait(ctx, key); err != nil {
+		return nil, fmt.Errorf("waiting for another copy: %w", err)
 	}
+	return release, nil
 }
 
 // Percent stays below 100, because totals are estimates and Docker still has to unpack.

@@ -2,6 +2,7 @@ package operation
 
 import (
 	"context"
+	"iter"
 	"sync"
 	"time"
 )
@@ -82,6 +83,28 @@ func (g *Group[K, R]) Get(key K) (a Attempts[R], ok bool) {
 		return e.Attempts, true
 	}
 	return a, false
+}
+
+// All yields the status of every key. The loop must not use the Group.
+func (g *Group[K, R]) All() iter.Seq2[K, Attempts[R]] {
+	return func(yield func(K, Attempts[R]) bool) {
+		g.mu.Lock()
+		defer g.mu.Unlock()
+		for key, e := range g.entries {
+			if !yield(key, e.Attempts) {
+				return
+			}
+		}
+	}
+}
+
+// Partial replaces a key's result while an attempt runs, so that the work can show its progress.
+func (g *Group[K, R]) Partial(key K, result R) {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	if e := g.entries[key]; e != nil && e.Running {
+		e.Result = result
+	}
 }
 
 // Cancel ends the context of a key's running attempt. Its result is kept.

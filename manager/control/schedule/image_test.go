@@ -5,7 +5,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"kiosc/cluster/state"
+	"kiosc/cluster/spec"
 	"kiosc/manager/control/schedule"
 )
 
@@ -25,7 +25,7 @@ func TestPick_PrefersHostsWithTheImage(t *testing.T) {
 		"replicas still spread":         {local: true, siblings: 1, id: "a"},
 		"not if starts fail there":      {holder: func(h *schedule.Host) { h.Shaky = true }, id: "a"},
 	} {
-		want := schedule.Want{Instance: &state.Instance{}, ImageHosts: []string{"b"}, LocalBuild: c.local,
+		want := schedule.Want{Spec: &spec.Spec{}, ImageHosts: []string{"b"}, LocalBuild: c.local,
 			Siblings: map[string]int{"b": c.siblings}}
 		id, _ := schedule.Pick(want, []schedule.Host{host("a", nil), host("b", c.holder)})
 		require.Equal(t, c.id, id, name)

@@ -40,7 +40,9 @@ type Host struct {
 
 // Want is a container that is to be placed.
 type Want struct {
-	*state.Instance
+	Spec *spec.Spec
+	// Node is the host that it is on, if any.
+	Node string
 	// Homes are the nodes that its volumes are on: it can run on no other.
 	Homes []string
 	// Data are the data mounts that it names: it runs where they all are.

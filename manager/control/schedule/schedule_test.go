@@ -123,7 +123,8 @@ func TestPick(t *testing.T) {
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
-			id, reason := schedule.Pick(schedule.Want{Instance: &c.want, Homes: c.homes, Data: c.data}, c.hosts)
+			want := schedule.Want{Spec: &c.want.Spec, Node: c.want.Node, Homes: c.homes, Data: c.data}
+			id, reason := schedule.Pick(want, c.hosts)
 			require.Equal(t, c.id, id)
 			require.Equal(t, len(c.reasons) == 0, reason == "")
 			for _, part := range c.reasons {
@@ -138,20 +139,20 @@ func TestALongListOfReasonsIsCut(t *testing.T) {
 	for range 100 {
 		hosts = append(hosts, host("x", func(h *schedule.Host) { h.Node.Health = state.Down }))
 	}
-	_, reason := schedule.Pick(schedule.Want{Instance: &state.Instance{}}, hosts)
+	_, reason := schedule.Pick(schedule.Want{Spec: &spec.Spec{}}, hosts)
 	require.Equal(t, 10, strings.Count(reason.String(), "is down"))
 	require.Contains(t, reason.String(), "90 more hosts are also unsuitable.")
 }
 
 func TestAContainerMayStayWhereItsOwnShareFillsTheHost(t *testing.T) {
-	c := schedule.Want{Instance: &state.Instance{Spec: spec.Spec{ReservedMilliCPUs: 4000}, Node: "a"}}
+	c := schedule.Want{Spec: &spec.Spec{ReservedMilliCPUs: 4000}, Node: "a"}
 	full := host("a", func(h *schedule.Host) { h.Usage.MilliCPUs, h.Usage.Active = 4000, 1 })
 	require.NotEmpty(t, schedule.Against(c, full))
 	require.Empty(t, schedule.Against(c, schedule.Without(c, full)))
 }
 
 func TestPick_PushedImageNeedsTransfers(t *testing.T) {
-	want := schedule.Want{Instance: &state.Instance{}, Pushed: true}
+	want := schedule.Want{Spec: &spec.Spec{}, Pushed: true}
 	_, reason := schedule.Pick(want, []schedule.Host{host("a", nil)})
 	require.Contains(t, reason.String(), "host-a needs a newer agent for pushed images.")
 	id, _ := schedule.Pick(want, []schedule.Host{host("a", nil),

@@ -151,6 +151,8 @@ func TestImportsPointOneWay(t *testing.T) {
 		"manager/api": {"cluster/consensus", "cluster/wire", "agent", "webui"},
 		"webui":       {"cluster/consensus", "cluster/wire", "agent", "manager/api"},
 		"manager/web": {"agent", "webui", "manager/cli", "manager/settings"},
+
+		"manager/control/dispatch": {"cluster/oci", "manager/control/imagecopy"},
 	}
 	alone := map[string]string{ // the one package that knows a library
 		"github.com/docker/docker/client": "agent/engine",

@@ -1,4 +1,4 @@
-package dispatch
+package supply
 
 import (
 	"cmp"
@@ -9,6 +9,7 @@ import (
 	"slices"
 	"time"
 
+	"kiosc/cluster/backoff"
 	"kiosc/cluster/fault"
 	"kiosc/cluster/msg"
 	"kiosc/cluster/oci"
@@ -27,58 +28,35 @@ const (
 	loadRetry = time.Second
 )
 
-// Bundles reads the content store; *bundlestore.Store does.
-type Bundles interface {
-	Open(ctx context.Context, blobs ...oci.Blob) io.ReadCloser
-}
-
-// Dependencies installs the packages of lock files.
-type Dependencies interface {
-	// Ensure returns the dependencies of an instance's revision for an image that the node has. It may take minutes.
-	// progress does not block. Its error fails the start, and is shown to users.
-	Ensure(ctx context.Context, node string, in *state.Instance, image transfer.ImageResult,
-		progress func(msg.Text, int)) (b state.Bundle, needed bool, err error)
-}
-
-// provided is what a start needs beyond its settings.
-type provided struct {
+// bundleSet is what a start needs beyond its settings.
+type bundleSet struct {
 	transfer.LoadBundles
 	// exact is the image that the dependencies are for.
 	exact *wire.ExactImage
 }
 
-// hasFrozenVolumes reports whether an instance is of a published version with volumes.
-func (d *Dispatcher) hasFrozenVolumes(in *state.Instance) (has bool) {
-	_ = d.store.View(func(tx *state.Tx) error { // the order reports an error
-		c, _, err := tx.Container(in.Container)
-		has = c.Version != nil && len(c.Version.Volumes) > 0
-		return err
+// HasBundles reports whether an instance has deployed code, or is of a published version with volumes.
+func (s *Supplier) HasBundles(in *state.Instance) (has bool) {
+	_ = s.cfg.Store.View(func(tx *state.Tx) error { // the order reports an error
+		has = hasBundles(tx, in)
+		return nil
 	})
 	return has
 }
 
-func (d *Dispatcher) hasBundles(in *state.Instance) bool {
-	return in.Spec.Bundle != "" || d.hasFrozenVolumes(in)
-}
-
-// provideBundles blocks until a node has the bundles for the next start of an instance.
-func (l *leadership) provideBundles(ctx context.Context, in *state.Instance, node string,
-	progress func(msg.Text, int)) error {
-	if !l.d.hasBundles(in) {
-		return nil
+func hasBundles(tx *state.Tx, in *state.Instance) bool {
+	if in.Spec.Bundle != "" {
+		return true
 	}
-	p, err := l.resolveBundles(ctx, in, node, progress)
-	if err != nil {
-		return err
-	}
-	return l.loadBundles(ctx, node, p.LoadBundles, progress)
+	c, _, _ := tx.Container(in.Container) // the order reports an error
+	return c.Version != nil && len(c.Version.Volumes) > 0
 }
 
 // resolveBundles lists the bundles of a start. If it has dependencies, the node gets its image first.
-func (l *leadership) resolveBundles(ctx context.Context, in *state.Instance, node string,
-	progress func(msg.Text, int)) (p provided, err error) {
-	p.Project = in.Project
-	err = l.d.store.View(func(tx *state.Tx) error {
+func (s *Supplier) resolveBundles(ctx context.Context, in *state.Instance, node string,
+	progress func(msg.Text, int)) (set bundleSet, err error) {
+	set.Project = in.Project
+	err = s.cfg.Store.View(func(tx *state.Tx) error {
 		mounts, err := tx.BundleMountsOf(in)
 		if err != nil {
 			return err
@@ -90,23 +68,23 @@ func (l *leadership) resolveBundles(ctx context.Context, in *state.Instance, nod
 			if b.Code = m.Bundle.Kind == state.CodeBundle; b.Code {
 				b.Deployed = cmp.Or(revision.Time, in.CreatedAt)
 			}
-			p.Bundles = append(p.Bundles, b)
+			set.Bundles = append(set.Bundles, b)
 		}
 		return err
 	})
-	if err != nil || l.d.cfg.Dependencies == nil || !in.Spec.Installs() {
-		return p, err
+	if err != nil || s.cfg.Dependencies == nil || !in.Spec.Installs() {
+		return set, err
 	}
-	ctx = transfer.WithTerm(ctx, l.term)
-	image, exact, err := l.resolveImage(ctx, in, node, progress)
+	ctx = transfer.WithTerm(ctx, s.cfg.Term)
+	image, exact, err := s.resolveImage(ctx, in, node, progress)
 	if err != nil {
-		return p, err
+		return set, err
 	}
-	b, needed, err := l.d.cfg.Dependencies.Ensure(ctx, node, in, image, progress)
-	if p.exact = exact; needed {
-		p.Dependencies = &wire.Bundle{ID: cacheID(&b), Path: spec.DependenciesPath, Parts: b.Parts}
+	b, needed, err := s.cfg.Dependencies.Ensure(ctx, node, in, image, progress)
+	if set.exact = exact; needed {
+		set.Dependencies = &wire.Bundle{ID: cacheID(&b), Path: spec.DependenciesPath, Parts: b.Parts}
 	}
-	return p, err
+	return set, err
 }
 
 // cacheID is how hosts identify dependencies. The bundle's own ID names the input, and a later installation can yield
@@ -114,14 +92,14 @@ func (l *leadership) resolveBundles(ctx context.Context, in *state.Instance, nod
 func cacheID(b *state.Bundle) string { return oci.BlobOf(fmt.Append(nil, b.Parts)).Digest }
 
 // resolveImage brings the image of a start to a node, and returns what selects exactly that one there.
-func (l *leadership) resolveImage(ctx context.Context, in *state.Instance, node string,
+func (s *Supplier) resolveImage(ctx context.Context, in *state.Instance, node string,
 	progress func(msg.Text, int)) (found transfer.ImageResult, exact *wire.ExactImage, err error) {
-	r, err := l.imageRequest(in, node, progress)
+	r, err := s.startRequest(in, node, progress)
 	if err != nil {
 		return found, nil, err
 	}
 	find := func() bool {
-		holders := l.d.images.Find(ctx, r.Image, []imagecopy.Host{r.Target})
+		holders := s.images.Find(ctx, r.Image, []imagecopy.Host{r.Target})
 		if len(holders) > 0 {
 			found = holders[0].ImageResult
 		}
@@ -130,7 +108,7 @@ func (l *leadership) resolveImage(ctx context.Context, in *state.Instance, node 
 	if r.Image.Exact != nil && find() && !found.ByName {
 		return found, r.Image.Exact, nil
 	}
-	supplied, err := l.d.images.Ensure(ctx, r)
+	supplied, err := s.images.Ensure(ctx, r)
 	if err != nil {
 		return found, nil, err
 	}
@@ -150,27 +128,23 @@ func (l *leadership) resolveImage(ctx context.Context, in *state.Instance, node 
 }
 
 // loadBundles sends the parts that a node lacks. If it lacks none, the content store is not needed.
-func (l *leadership) loadBundles(ctx context.Context, node string, job transfer.LoadBundles,
+func (s *Supplier) loadBundles(ctx context.Context, node string, job transfer.LoadBundles,
 	progress func(msg.Text, int)) error {
-	name, s := l.d.store.NodeName(node), l.stream(node)
-	if s == nil {
-		return errNoStream
-	}
+	name := s.cfg.Store.NodeName(node)
 	text := msg.New("Sending the app's files to the Docker host %s", name)
 	progress(text, -1)
-	select {
-	case s.loads <- struct{}{}:
-		defer func() { <-s.loads }()
-	case <-ctx.Done():
-		return ctx.Err()
+	release, err := s.loads.Wait(ctx, node)
+	if err != nil {
+		return err
 	}
+	defer release()
 	call := transfer.Call{
 		Job:      job,
 		Progress: func(p transfer.Progress) { progress(text, imagecopy.Percent(p)) },
-		Stream:   func(ctx context.Context, s *transfer.Stream) error { return l.d.servePart(ctx, s, &job) },
+		Stream:   func(ctx context.Context, part *transfer.Stream) error { return s.servePart(ctx, part, &job) },
 	}
 	for try := 1; ; try++ {
-		err := l.d.cfg.Transfers.Run(ctx, node, call)
+		err := s.cfg.Runner.Run(ctx, node, call)
 		if err == nil {
 			return nil
 		}
@@ -181,19 +155,17 @@ func (l *leadership) loadBundles(ctx context.Context, node string, job transfer.
 		if final || try == loadTries {
 			return msg.Error(msg.New("sending the app's files to the Docker host %s failed: %s", name, cause), err)
 		}
-		select {
-		case <-time.After(loadRetry):
-		case <-ctx.Done():
-			return ctx.Err()
+		if err := backoff.Sleep(ctx, loadRetry); err != nil {
+			return err
 		}
 	}
 }
 
 // servePart responds to an agent's request for a part of a job.
-func (d *Dispatcher) servePart(ctx context.Context, s io.ReadWriter, job *transfer.LoadBundles) error {
+func (s *Supplier) servePart(ctx context.Context, stream io.ReadWriter, job *transfer.LoadBundles) error {
 	digest := make([]byte, len("sha256:")+64)
-	if _, err := io.ReadFull(s, digest); err != nil {
-		return err
+	if _, err := io.ReadFull(stream, digest); err != nil {
+		return fmt.Errorf("reading the agent's request: %w", err)
 	}
 	all := slices.Clone(job.Bundles)
 	if job.Dependencies != nil {
@@ -201,9 +173,9 @@ func (d *Dispatcher) servePart(ctx context.Context, s io.ReadWriter, job *transf
 	}
 	for _, b := range all {
 		if at := slices.IndexFunc(b.Parts, func(p oci.Blob) bool { return p.Digest == string(digest) }); at >= 0 {
-			content := d.cfg.Bundles.Open(ctx, b.Parts[at])
+			content := s.cfg.Bundles.Open(ctx, b.Parts[at])
 			defer content.Close()
-			_, err := io.CopyBuffer(s, content, make([]byte, 256<<10))
+			_, err := io.CopyBuffer(stream, content, make([]byte, 256<<10))
 			return err
 		}
 	}

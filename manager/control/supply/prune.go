@@ -1,11 +1,13 @@
-package dispatch
+package supply
 
 import (
 	"context"
 	"errors"
+	"fmt"
 	"slices"
 	"time"
 
+	"kiosc/cluster/backoff"
 	"kiosc/cluster/state"
 	"kiosc/cluster/transfer"
 )
@@ -16,35 +18,28 @@ const (
 )
 
 // pruneBundles removes deleted bundles from the hosts' caches, until ctx ends.
-func (l *leadership) pruneBundles(ctx context.Context) {
-	tick := time.NewTicker(pruneBundlesEvery)
-	defer tick.Stop()
-	for {
-		select {
-		case <-tick.C:
-		case <-ctx.Done():
-			return
-		}
-		for _, s := range l.all() {
-			if host := s.status(); !host.ready || !host.supportsBundles || l.d.cfg.Bundles == nil {
+func (s *Supplier) pruneBundles(ctx context.Context) {
+	for backoff.Sleep(ctx, pruneBundlesEvery) == nil {
+		for _, n := range s.agents() {
+			if host := s.cfg.Host(n.ID); !host.Ready || !host.SupportsBundles || s.cfg.Bundles == nil {
 				continue
 			}
-			if err := l.d.pruneBundlesOn(ctx, s.node); err != nil && ctx.Err() == nil {
-				l.d.logger.Warn("cannot prune the bundles on a Docker host", "node", s.node, "error", err)
+			if err := s.pruneBundlesOn(ctx, n.ID); err != nil && ctx.Err() == nil {
+				s.cfg.Logger.Warn("cannot prune the bundles on a Docker host", "node", n.ID, "error", err)
 			}
 		}
 	}
 }
 
-func (d *Dispatcher) pruneBundlesOn(ctx context.Context, node string) error {
+func (s *Supplier) pruneBundlesOn(ctx context.Context, node string) error {
 	ctx, cancel := context.WithTimeout(ctx, pruneBundlesTimeout)
 	defer cancel()
 	var cached []transfer.CachedBundle
-	if err := d.cfg.Transfers.Run(ctx, node, transfer.Call{Job: transfer.PruneBundles{}, Result: &cached}); err != nil {
-		return err
+	if err := s.cfg.Runner.Run(ctx, node, transfer.Call{Job: transfer.PruneBundles{}, Result: &cached}); err != nil {
+		return fmt.Errorf("listing the cached bundles: %w", err)
 	}
 	stored, projects := make(map[transfer.CachedBundle]bool), map[string]bool{"": true} // "" would select all
-	err := d.store.View(func(tx *state.Tx) (err error) {
+	err := s.cfg.Store.View(func(tx *state.Tx) (err error) {
 		for _, one := range cached {
 			if projects[one.Project] {
 				continue
@@ -64,5 +59,5 @@ func (d *Dispatcher) pruneBundlesOn(ctx context.Context, node string) error {
 	if err != nil || len(deleted) == 0 {
 		return err
 	}
-	return d.cfg.Transfers.Run(ctx, node, transfer.Call{Job: transfer.PruneBundles{Remove: deleted}})
+	return s.cfg.Runner.Run(ctx, node, transfer.Call{Job: transfer.PruneBundles{Remove: deleted}})
 }
