@@ -9,6 +9,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"strings"
 	"testing"
 	"time"
 
@@ -111,4 +112,57 @@ func TestSoak_SnapshotFaults(t *testing.T) {
 	s.CLI("store", "verify", "--full")
 	s.CLI("volume", "restore", "Demo", "data", first.ID, "--force")
 	require.Equal(t, "one\n", s.shell("d1", "data", "cat notes"))
+}
+
+// TestSoak_SnapshotsDuringAnUpgrade requests snapshots and exports from a follower of another release than the leader.
+func TestSoak_SnapshotsDuringAnUpgrade(t *testing.T) {
+	s := snapshotSite{testbed.StartCluster(t, testbed.Options{
+		Managers:   3,
+		Agents:     1,
+		ManagerEnv: []string{"KIOSC_STORE=" + t.TempDir()},
+		Program:    testbed.Earlier(t, testbed.LatestRelease),
+	})}
+	s.WaitState(moment, s.startWith("data", map[string]any{}), "running")
+	s.shell("d1", "data", "echo 'the notes' >notes")
+	path := "/" + s.Project() + "/data"
+	check := func(follower *testbed.Manager) {
+		require.NotEqual(t, follower, s.Leader())
+		s.Wait(moment, "snapshots are on", func() bool { return s.volume("data").SnapshotProblem == "" })
+		status, body, err := follower.Try(settling, http.MethodPost, "/volumes/api/snapshot"+path, nil)
+		require.NoError(t, err)
+		require.Equal(t, http.StatusCreated, status, string(body))
+		var taken client.VolumeSnapshot
+		require.NoError(t, json.Unmarshal(body, &taken))
+		s.Wait(moment, "the timeline has the snapshot once", func() bool {
+			return strings.Count(s.CLI("audit", "export"), "take the snapshot "+taken.ID[:8]) == 1
+		})
+		status, body, err = follower.Try(settling, http.MethodPost, "/volumes/api/export"+path,
+			client.ExportVolumeInput{Snapshot: taken.ID})
+		require.NoError(t, err)
+		require.Equal(t, http.StatusOK, status)
+		require.Contains(t, string(body), "the notes")
+	}
+	upgrade := func(m *testbed.Manager) {
+		m.Install("")
+		m.Restart()
+		s.WaitReady()
+	}
+
+	t.Log("the leader is of the earlier release")
+	leader := s.Leader()
+	upgraded, earlier := s.Others(leader)[0], s.Others(leader)[1]
+	upgrade(upgraded)
+	check(upgraded)
+
+	t.Log("the follower is of the earlier release")
+	upgrade(leader)
+	for s.Leader() == earlier {
+		earlier.Restart()
+		s.WaitReady()
+	}
+	check(earlier)
+	if leader == s.Leader() {
+		leader = upgraded
+	}
+	check(leader) // both are upgraded, but the cluster is not
 }
