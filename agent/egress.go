@@ -135,8 +135,8 @@ func (w *watch) explainUnfiltered(r *wire.Report) {
 }
 
 // checkEgress fails unless a restricted project's policy is in force for a Docker container that is about to start.
-func (j *job) checkEgress(ctx context.Context, dockerID string, notEnforced error) error {
-	f, project := j.agent.firewall, j.order.Spec.Project
+func (x *execution) checkEgress(ctx context.Context, dockerID string, notEnforced error) error {
+	f, project := x.agent.firewall, x.order.Spec.Project
 	if !f.egress.Restricted(project) {
 		return nil
 	}
@@ -147,7 +147,7 @@ func (j *job) checkEgress(ctx context.Context, dockerID string, notEnforced erro
 	if slices.ContainsFunc(list, func(c engine.Resolving) bool { return c.DockerID == dockerID }) {
 		return errUnfiltered
 	}
-	f.egress.Starting(project, j.order.Container)
+	f.egress.Starting(project, x.order.Container)
 	return err
 }
 

@@ -81,19 +81,19 @@ func (f *firewallSync) setPrivate(ids []string) {
 
 // protect writes the firewall rules before a start. A private instance starts without them only if the host can never
 // have them, and one with an egress policy never does.
-func (j *job) protect(ctx context.Context, dockerID string) error {
-	gaps, err := j.agent.firewall.reconcile(ctx, j.order.Spec.Project)
+func (x *execution) protect(ctx context.Context, dockerID string) error {
+	gaps, err := x.agent.firewall.reconcile(ctx, x.order.Spec.Project)
 	if err == nil {
-		err = j.checkEgress(ctx, dockerID, gaps.notEnforced)
+		err = x.checkEgress(ctx, dockerID, gaps.notEnforced)
 	}
 	notIsolated := gaps.notIsolated
-	if err != nil || notIsolated == nil || !j.order.Spec.Private {
+	if err != nil || notIsolated == nil || !x.order.Spec.Private {
 		return err
 	}
 	if !isHostLimit(notIsolated) {
 		return msg.Error(msg.New("the instance was not started because the firewall could not isolate it: %s",
 			notIsolated))
 	}
-	j.line("task", "warning", j.agent.firewall.isolationWarning(notIsolated).String())
+	x.line("task", "warning", x.agent.firewall.isolationWarning(notIsolated).String())
 	return nil
 }

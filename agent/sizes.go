@@ -45,28 +45,28 @@ func (a *Agent) serveSizes(ctx context.Context, stream *wire.Stream) {
 }
 
 // prepareDisk makes sure that Docker has the space for a start, even if the disk is full.
-func (j *job) prepareDisk(ctx context.Context) {
-	j.agent.sizes.MakeRoom(ctx)
-	if size := j.order.Spec.MaxFileSize; size != nil {
-		j.line("task", "warning", "A volume uses too much disk space, so the app cannot write files larger than "+
+func (x *execution) prepareDisk(ctx context.Context) {
+	x.agent.sizes.MakeRoom(ctx)
+	if size := x.order.Spec.MaxFileSize; size != nil {
+		x.line("task", "warning", "A volume uses too much disk space, so the app cannot write files larger than "+
 			human.Bytes(*size)+". Delete files in the volume, then restart the app.")
 	}
 }
 
 // touchSizes has the meter look at what the order has changed.
-func (j *job) touchSizes(ctx context.Context) {
+func (x *execution) touchSizes(ctx context.Context) {
 	var volumes []wire.VolumeRef
-	for _, v := range j.order.Spec.Volumes {
-		volumes = append(volumes, wire.VolumeRef{Project: j.order.Spec.Project, Name: v.Name})
+	for _, v := range x.order.Spec.Volumes {
+		volumes = append(volumes, wire.VolumeRef{Project: x.order.Spec.Project, Name: v.Name})
 	}
-	j.agent.sizes.Touch(volumes...)
-	if j.order.Spec.Measure {
-		j.agent.sizes.AwaitRound(ctx)
+	x.agent.sizes.Touch(volumes...)
+	if x.order.Spec.Measure {
+		x.agent.sizes.AwaitRound(ctx)
 	}
 }
 
 // discard stops an app and frees its writable layer.
-func (j *job) discard(ctx context.Context) (string, wire.Observed, error) {
-	_, o, err := j.removeAll(ctx, true)
+func (x *execution) discard(ctx context.Context) (string, wire.Observed, error) {
+	_, o, err := x.removeAll(ctx, true)
 	return "exited", o, err
 }

@@ -28,7 +28,7 @@ type workers struct {
 
 	mu      sync.Mutex
 	current map[string]*work // by container
-	// replaced has the Docker IDs of all jobs; see job.removeReplaced.
+	// replaced has the Docker IDs of all orders; see execution.removeReplaced.
 	replaced map[string]bool
 }
 
@@ -96,10 +96,11 @@ func (w *workers) take(o *wire.Order) {
 }
 
 func (w *workers) do(ctx context.Context, o *wire.Order, mine *work) {
-	j := &job{agent: w.agent, engine: w.agent.engine, order: o, expectRepeat: func() { mine.unfinished.Store(true) }}
+	x := &execution{agent: w.agent, engine: w.agent.engine, order: o,
+		expectRepeat: func() { mine.unfinished.Store(true) }}
 	defer func() { // without a slot; the next order cancels ctx, and waits for the removal
-		j.awaitFirstVisit(ctx)
-		j.removeReplaced(w.ctx)
+		x.awaitFirstVisit(ctx)
+		x.removeReplaced(w.ctx)
 	}()
 	select {
 	case w.slots <- struct{}{}:
@@ -111,7 +112,7 @@ func (w *workers) do(ctx context.Context, o *wire.Order, mine *work) {
 	for failures := 1; ; failures++ {
 		done, err := w.agent.suspender.Yield(ctx, o.Container)
 		if !errors.Is(err, engine.ErrUnavailable) { // a stop works on a paused Docker container, too
-			err = j.run(ctx)
+			err = x.run(ctx)
 		}
 		done()
 		if ctx.Err() != nil {
@@ -123,10 +124,10 @@ func (w *workers) do(ctx context.Context, o *wire.Order, mine *work) {
 		// Docker is away. That says nothing about the container, so the action isn't failed but waits. The log tells of
 		// it with the next report, once.
 		if failures == 1 {
-			j.line("task", "warning", "Docker does not respond on the Docker host "+w.agent.cfg.Name+
+			x.line("task", "warning", "Docker does not respond on the Docker host "+w.agent.cfg.Name+
 				". The action will continue when it does.")
 		}
-		j.step("Waiting for Docker to respond on this Docker host.", -1)
+		x.step("Waiting for Docker to respond on this Docker host.", -1)
 		if backoff.Sleep(ctx, retries.Delay(failures)) != nil {
 			return
 		}
