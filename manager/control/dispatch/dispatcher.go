@@ -8,8 +8,8 @@ import (
 	"kiosc/cluster/state"
 	"kiosc/cluster/transfer"
 	"kiosc/cluster/wire"
-	"kiosc/manager/control/moves"
 	"kiosc/manager/control/supply"
+	"kiosc/manager/control/volumetransfer"
 )
 
 // Node is this manager's part in the Raft cluster; *consensus.Node is one.
@@ -40,7 +40,7 @@ type Config struct {
 	// Transfers runs jobs on Docker hosts.
 	Transfers transfer.Runner
 	// Snapshots restores volumes. It is optional if there are none.
-	Snapshots moves.Snapshots
+	Snapshots volumetransfer.Snapshots
 	// Supply has the images and bundles that no Docker host has.
 	Supply supply.Sources
 	// Tell sends a message to the other managers, without waiting.

@@ -7,8 +7,8 @@ import (
 
 	"kiosc/cluster/fault"
 	"kiosc/cluster/state"
-	"kiosc/manager/control/moves"
 	"kiosc/manager/control/supply"
+	"kiosc/manager/control/volumetransfer"
 )
 
 // reconcileEvery is how often the leader looks at everything without being woken. Grace periods and deadlines are
@@ -25,12 +25,11 @@ type leadership struct {
 	term  uint64
 	began time.Time
 
-	failures      *startFailures
-	supply        *supply.Supplier
-	mover         *moves.Mover
-	nextDrainPass time.Time
-	nextEviction  time.Time
-	blocked       blockedAttempts
+	failures     *startFailures
+	supply       *supply.Supplier
+	transfers    *volumetransfer.Controller
+	nextEviction time.Time
+	blocked      blockedAttempts
 
 	running  sync.WaitGroup // streams
 	mu       sync.Mutex
@@ -57,7 +56,7 @@ func (l *leadership) run(ctx context.Context) {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	l.startSupply(ctx)
-	l.startMover(ctx)
+	l.startTransfers(ctx)
 	l.running.Go(func() { l.storeNetworkReports(ctx) })
 	pending, stop := l.d.store.Watch(state.TopicPending, state.TopicEgress)
 	defer stop()
@@ -124,10 +123,7 @@ func (l *leadership) reconcile(ctx context.Context) error {
 	if err := p.relieve(ctx); err != nil {
 		return err
 	}
-	if err := p.scheduleTransfers(ctx, v.transfers); err != nil {
-		return err
-	}
-	return p.drainVolumes(ctx, v.transfers)
+	return p.transfers.Schedule(ctx, v.transfers)
 }
 
 // forgetDone drops what was kept of actions that are over.

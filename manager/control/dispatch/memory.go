@@ -87,9 +87,9 @@ func (p *placer) blocking(c *state.Instance, want schedule.Want,
 	id, reserved := host.Node.ID, host.Usage.MemoryBytes
 	fits := func(reserved int64) bool {
 		host.Usage.MemoryBytes = reserved
-		return schedule.Against(want, schedule.Without(want, p.readmit(c, host))) == ""
+		return schedule.Against(want, schedule.Without(want, p.transfers.Readmit(c, host))) == ""
 	}
-	if slices.Contains(p.stale[c.ID], id) || fits(reserved) || !fits(0) {
+	if slices.Contains(p.transfers.StaleHosts(c), id) || fits(reserved) || !fits(0) {
 		return nil, nil
 	}
 	candidates, err := p.stoppable(id)

@@ -9,6 +9,7 @@ import (
 	"kiosc/cluster/msg"
 	"kiosc/cluster/state"
 	"kiosc/manager/control/schedule"
+	"kiosc/manager/control/volumetransfer"
 	"kiosc/manager/node/disk"
 )
 
@@ -23,8 +24,7 @@ type placer struct {
 	ids   []string            // of hosts, to go through them always alike
 	only  map[string][]string // by container: the hosts to which its image restricts pick, if there is an entry
 
-	transfers map[string]state.VolumeTransfer // by instance; see transferState
-	stale     map[string][]string             // by instance: the hosts with outdated copies of its volumes
+	transfers *volumetransfer.Planner
 
 	restricts map[string]bool // by project; see restricted
 
@@ -42,8 +42,6 @@ func (l *leadership) placer(v *view) *placer {
 		hosts:     make(map[string]*schedule.Host, len(v.agents)),
 		homes:     make(map[string][]string),
 		data:      v.data,
-		transfers: make(map[string]state.VolumeTransfer),
-		stale:     make(map[string][]string),
 		only:      make(map[string][]string),
 		tried:     v.tried,
 		restricts: make(map[string]bool),
@@ -72,6 +70,7 @@ func (l *leadership) placer(v *view) *placer {
 		p.hosts[n.ID] = h
 		p.ids = append(p.ids, n.ID)
 	}
+	p.transfers = l.transfers.Plan(p.hosts, p.ids, p.restricted)
 	return p
 }
 
@@ -84,8 +83,8 @@ func (p *placer) pick(c *state.Instance) (id string, reason msg.Text) {
 		if restricted && !slices.Contains(only, id) {
 			continue
 		}
-		if id != c.Node && !slices.Contains(failed, id) && !slices.Contains(p.stale[c.ID], id) {
-			hosts = append(hosts, p.readmit(c, *p.hosts[id]))
+		if id != c.Node && !slices.Contains(failed, id) && !slices.Contains(p.transfers.StaleHosts(c), id) {
+			hosts = append(hosts, p.transfers.Readmit(c, *p.hosts[id]))
 		}
 	}
 	want := p.want(c)
@@ -125,12 +124,7 @@ func (p *placer) wait(c *state.Instance, reason msg.Text) {
 	for _, obstacle := range p.against {
 		p.unplaced[obstacle]++
 	}
-	if t := p.transfers[c.ID]; t.Active() {
-		reason = transferText(&t)
-	} else {
-		reason = msg.Join(" ", reason, failureText(&t))
-	}
-	p.d.setProgress(c, reason, -1)
+	p.d.setProgress(c, p.transfers.Explain(c, reason), -1)
 }
 
 func (p *placer) want(c *state.Instance) schedule.Want {
@@ -150,11 +144,11 @@ func (p *placer) unfit(c *state.Instance, host schedule.Host) msg.Text {
 	if c.Status.Action == state.Restart {
 		host.Node.Availability = state.Active
 	}
-	if slices.Contains(p.stale[c.ID], c.Node) {
+	if slices.Contains(p.transfers.StaleHosts(c), c.Node) {
 		return msg.New("%s has an outdated copy of the container's volume.", host.Node.Name)
 	}
 	want := p.want(c)
-	return schedule.Against(want, schedule.Without(want, p.readmit(c, host)))
+	return schedule.Against(want, schedule.Without(want, p.transfers.Readmit(c, host)))
 }
 
 // reserve counts a decision.

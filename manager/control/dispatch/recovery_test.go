@@ -12,12 +12,12 @@ import (
 	"kiosc/cluster/transfer"
 	"kiosc/cluster/wire"
 	"kiosc/manager/control/dispatch"
-	"kiosc/manager/control/moves"
+	"kiosc/manager/control/volumetransfer"
 	"kiosc/manager/managertest/memory"
 )
 
 // storeDown keeps restores in the queue, where a test can see them.
-type storeDown struct{ moves.Snapshots }
+type storeDown struct{ volumetransfer.Snapshots }
 
 func (storeDown) Off() error         { return transfer.ErrNoRestic }
 func (storeDown) OffOn(string) error { return transfer.ErrNoRestic }

@@ -201,7 +201,7 @@ func (s *orderStream) stopForbiddenMounts(ctx context.Context) error {
 // that arrived before the cluster could store their volumes. If a write fails, the next stream repeats it.
 func (l *leadership) sendVolumeOrders(deletions []state.VolumeDeletion) {
 	for _, d := range deletions {
-		if s := l.stream(d.Node); s != nil && !l.mover.Writes(d.Node, d.Volume) {
+		if s := l.stream(d.Node); s != nil && !l.transfers.Writes(d.Node, d.Volume) {
 			if err := s.sendVolumeDeletion(d); err != nil {
 				l.d.logger.Warn("a volume deletion could not be sent", "node", d.Node, "error", err)
 			}
@@ -289,7 +289,7 @@ func (p *placer) locateVolumes(ctx context.Context, c *state.Instance) (located 
 	if err != nil || len(awaited) > 0 {
 		return false, err
 	}
-	wait, err := p.transferVolumes(ctx, c)
+	wait, err := p.transfers.Prepare(ctx, c, p.data[c.ID])
 	if wait != "" {
 		p.d.setProgress(c, wait, -1)
 	}
@@ -350,7 +350,7 @@ func mountedVolumes(tx *state.Tx, c *state.Instance) ([]wire.Volume, error) {
 			return nil, errVolumeBusy
 		}
 		if err := v.CheckComplete(); err != nil {
-			return nil, msg.Error(sentence(err), errSpec)
+			return nil, msg.Error(msg.OfError(err), errSpec)
 		}
 		if list[i].Exists, err = tx.VolumeExists(r); err != nil {
 			return nil, err

@@ -221,7 +221,7 @@ func TestCancel_FailsASafetySnapshot(t *testing.T) {
 		done := inBackground(func() error { return f.TakeSafety(t.Context(), v) })
 		<-began
 		f.cancel("Take a safety snapshot of the volume data")
-		require.Equal(t, fault.Conflict, fault.CodeOf(<-done), "the mover does not retry a conflict")
+		require.Equal(t, fault.Conflict, fault.CodeOf(<-done), "a volume transfer does not retry a conflict")
 		require.Empty(t, f.ids(v))
 
 		resume()

@@ -128,7 +128,7 @@ func TestDeletion_SkipsTheSnapshotOnAHostThatCannotTakeAny(t *testing.T) {
 	require.Len(t, f.released(), 1)
 }
 
-// replace overwrites a stopped app's volume as the mover does, with a snapshot or, without one, with an import.
+// replace overwrites a stopped app's volume as a volume transfer does, with a snapshot or, without one, with an import.
 func (f *fixture) replace(v state.VolumeRef, snapshot string) {
 	c := &state.VolumeTransferRequested{ID: v.Name, Volume: v, Kind: state.TransferRestore, To: managertest.Host,
 		Snapshot: snapshot}

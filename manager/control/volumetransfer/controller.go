@@ -1,12 +1,12 @@
-// Package moves executes volume transfers on the leader: moves between hosts, restores and imports.
+// Package volumetransfer plans and executes volume transfers on the leader: moves between hosts, restores and imports.
 //
-// Package dispatch requests transfers and chooses their targets. This package copies the data and advances the phases.
+// A Planner requests transfers and chooses their targets. The Controller copies the data and advances the phases.
 //
 // Invariants:
 //   - Each phase can be repeated from its beginning, so a new leader resumes any transfer.
 //   - A move is committed only after both hosts have reported the same digest, with no instance running.
 //   - The current copy changes only in the phase state.TransferReplacing.
-package moves
+package volumetransfer
 
 import (
 	"context"
@@ -32,8 +32,8 @@ type Proposer interface {
 type Hosts interface {
 	// AwaitVolumes waits until this leader has an inventory of the node that lists the volumes.
 	AwaitVolumes(ctx context.Context, node string, volumes []state.VolumeRef) error
-	// ProvideImage makes sure that the node has the image and the bundles of an instance's next start.
-	ProvideImage(ctx context.Context, node string, in *state.Instance, progress func(msg.Text, int)) error
+	// Provide blocks until the node has the image and the bundles of an instance's next start.
+	Provide(ctx context.Context, node string, in *state.Instance, progress func(msg.Text, int)) error
 	// HasVisitors reports whether the drain of a host must wait for the visitors of one of the instances.
 	HasVisitors(host *state.Node, instances []state.Instance) bool
 }
@@ -47,7 +47,7 @@ type Snapshots interface {
 		progress func(transfer.Progress)) error
 }
 
-// Config is what a Mover works with.
+// Config holds the dependencies of a Controller.
 type Config struct {
 	Node      Proposer
 	Store     *state.Store
@@ -57,71 +57,76 @@ type Config struct {
 	Logger    *slog.Logger
 }
 
-// Mover executes transfers for one term of a leader.
-type Mover struct {
-	cfg Config
+// Controller executes transfers for one term of a leader.
+type Controller struct {
+	cfg   Config
+	began time.Time
+	// nextDrainPass is used only by Planners.
+	nextDrainPass time.Time
 
 	mu      sync.Mutex
 	running map[string]*execution // by transfer ID
 }
 
-// New returns a Mover that does nothing until Run.
-func New(cfg Config) *Mover { return &Mover{cfg: cfg, running: make(map[string]*execution)} }
+// New returns a Controller that does nothing until Run.
+func New(cfg Config) *Controller {
+	return &Controller{cfg: cfg, began: time.Now(), running: make(map[string]*execution)}
+}
 
 // Run executes the transfers that have left the queue, until ctx ends.
-func (m *Mover) Run(ctx context.Context) {
+func (c *Controller) Run(ctx context.Context) {
 	var executing sync.WaitGroup
 	defer executing.Wait()
-	changed, stop := m.cfg.Store.Watch(state.TopicTransfers)
+	changed, stop := c.cfg.Store.Watch(state.TopicTransfers)
 	defer stop()
 	tick := time.NewTicker(time.Minute)
 	defer tick.Stop()
 	for {
-		err := m.reconcile(ctx, &executing)
+		err := c.reconcile(ctx, &executing)
 		select {
 		case <-ctx.Done():
 			return
 		case <-changed:
 		case <-tick.C:
 			if err == nil {
-				err = m.prune(ctx)
+				err = c.prune(ctx)
 			}
 		}
 		if err != nil && ctx.Err() == nil {
-			m.cfg.Logger.Error("volume transfers could not be reconciled", "error", err)
+			c.cfg.Logger.Error("volume transfers could not be reconciled", "error", err)
 		}
 	}
 }
 
-func (m *Mover) reconcile(ctx context.Context, executing *sync.WaitGroup) error {
-	m.mu.Lock()
-	defer m.mu.Unlock()
+func (c *Controller) reconcile(ctx context.Context, executing *sync.WaitGroup) error {
+	c.mu.Lock()
+	defer c.mu.Unlock()
 	var active []state.VolumeTransfer
-	err := m.cfg.Store.View(func(tx *state.Tx) (err error) {
+	err := c.cfg.Store.View(func(tx *state.Tx) (err error) {
 		active, err = tx.ActiveTransfers()
 		return err
 	})
 	if err != nil {
 		return err
 	}
-	for id, e := range m.running {
+	for id, e := range c.running {
 		if !slices.ContainsFunc(active, func(t state.VolumeTransfer) bool { return t.ID == id }) {
 			e.cancel()
 		}
 	}
 	for _, t := range active {
-		if t.Phase == state.TransferQueued || m.running[t.ID] != nil {
+		if t.Phase == state.TransferQueued || c.running[t.ID] != nil {
 			continue
 		}
 		own, cancel := context.WithCancel(ctx)
-		e := &execution{Config: m.cfg, t: t, cancel: cancel}
-		m.running[t.ID] = e
+		e := &execution{Config: c.cfg, t: t, cancel: cancel}
+		c.running[t.ID] = e
 		executing.Go(func() {
 			e.run(own)
 			cancel()
-			m.mu.Lock()
-			delete(m.running, t.ID)
-			m.mu.Unlock()
+			c.mu.Lock()
+			delete(c.running, t.ID)
+			c.mu.Unlock()
 			e.removeStaging(ctx)
 		})
 	}
@@ -129,10 +134,10 @@ func (m *Mover) reconcile(ctx context.Context, executing *sync.WaitGroup) error 
 }
 
 // Writes reports whether a job may still write to a node's copy of a volume, which a deletion must then wait for.
-func (m *Mover) Writes(node string, r state.VolumeRef) bool {
-	m.mu.Lock()
-	defer m.mu.Unlock()
-	for _, e := range m.running {
+func (c *Controller) Writes(node string, r state.VolumeRef) bool {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	for _, e := range c.running {
 		if e.t.To == node && e.t.Project == r.Project && slices.Contains(e.t.Names, r.Name) {
 			return true
 		}
@@ -140,15 +145,15 @@ func (m *Mover) Writes(node string, r state.VolumeRef) bool {
 	return false
 }
 
-func (m *Mover) prune(ctx context.Context) error {
+func (c *Controller) prune(ctx context.Context) error {
 	before := time.Now().UTC().Add(-keepEnded)
 	var expired []state.VolumeTransfer
-	err := m.cfg.Store.View(func(tx *state.Tx) (err error) {
+	err := c.cfg.Store.View(func(tx *state.Tx) (err error) {
 		expired, err = tx.ExpiredTransfers(before)
 		return err
 	})
 	if err == nil && len(expired) > 0 {
-		_, err = m.cfg.Node.Propose(ctx, &state.VolumeTransfersPruned{Before: before})
+		_, err = c.cfg.Node.Propose(ctx, &state.VolumeTransfersPruned{Before: before})
 	}
 	return err
 }

@@ -1,4 +1,4 @@
-package moves_test
+package volumetransfer_test
 
 import (
 	"context"
@@ -15,7 +15,7 @@ import (
 
 	"kiosc/cluster/state"
 	"kiosc/cluster/transfer"
-	"kiosc/manager/control/moves"
+	"kiosc/manager/control/volumetransfer"
 	"kiosc/manager/managertest"
 	"kiosc/manager/service"
 )
@@ -44,11 +44,11 @@ func TestMove_HidesFileNamesOfPersonalVolumes(t *testing.T) {
 	s.Fill()
 	s.SetHealth(managertest.Host, state.Ready)
 	target := s.AddHost("docker-2")
-	mover := moves.New(moves.Config{Node: s.Node, Store: s.Node.Store(), Runner: brokenDisks{},
+	controller := volumetransfer.New(volumetransfer.Config{Node: s.Node, Store: s.Node.Store(), Runner: brokenDisks{},
 		Logger: slog.New(slog.DiscardHandler)})
 	var running sync.WaitGroup
 	t.Cleanup(running.Wait)
-	running.Go(func() { mover.Run(t.Context()) })
+	running.Go(func() { controller.Run(t.Context()) })
 	for name, shown := range map[string]bool{"data": true, "work-" + s.Users["guest"]: false} {
 		v, id, now := s.Volume(name), uuid.NewString(), time.Now().UTC()
 		s.Do(&state.VolumeTransferRequested{ID: id, Volume: v, Kind: state.TransferMove, To: target, At: now})

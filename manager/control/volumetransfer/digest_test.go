@@ -1,4 +1,4 @@
-package moves_test
+package volumetransfer_test
 
 import (
 	"context"
@@ -13,14 +13,14 @@ import (
 
 	"kiosc/cluster/state"
 	"kiosc/cluster/transfer"
-	"kiosc/manager/control/moves"
+	"kiosc/manager/control/volumetransfer"
 	"kiosc/manager/managertest"
 	"kiosc/manager/service"
 )
 
 // digestHosts are Docker hosts whose jobs succeed and report these digests.
 type digestHosts struct {
-	moves.Hosts
+	volumetransfer.Hosts
 	sent, received string
 }
 
@@ -62,11 +62,11 @@ func TestMove_CommitsOnlyEqualDigests(t *testing.T) {
 			v, id := s.Volume("unused"), uuid.NewString()
 			s.Do(&state.VolumeTransferRequested{ID: id, Volume: v, Kind: state.TransferMove, To: s.AddHost("docker-2")})
 			s.Do(&state.VolumeTransferAdvanced{ID: id, Phase: state.TransferCopying})
-			mover := moves.New(moves.Config{Node: s.Node, Store: s.Node.Store(), Runner: one.hosts, Hosts: one.hosts,
-				Logger: slog.New(slog.DiscardHandler)})
+			controller := volumetransfer.New(volumetransfer.Config{Node: s.Node, Store: s.Node.Store(),
+				Runner: one.hosts, Hosts: one.hosts, Logger: slog.New(slog.DiscardHandler)})
 			var running sync.WaitGroup
 			t.Cleanup(running.Wait)
-			running.Go(func() { mover.Run(t.Context()) })
+			running.Go(func() { controller.Run(t.Context()) })
 			require.Eventually(t, func() bool { return !s.TransferOf(v).EndedAt.IsZero() }, managertest.Patience,
 				10*time.Millisecond)
 			ended := s.TransferOf(v)

@@ -9,15 +9,16 @@ import (
 	"kiosc/cluster/state"
 	"kiosc/cluster/transfer"
 	"kiosc/cluster/wire"
-	"kiosc/manager/control/moves"
+	"kiosc/manager/control/volumetransfer"
 )
 
 const inventoryPoll = 20 * time.Millisecond
 
-// startMover executes transfers until ctx ends. Its jobs carry the term, so that agents reject those of a former leader.
-func (l *leadership) startMover(ctx context.Context) {
+// startTransfers executes volume transfers until ctx ends. Their jobs carry the term, so that agents reject those of a
+// former leader.
+func (l *leadership) startTransfers(ctx context.Context) {
 	cfg := l.d.cfg
-	l.mover = moves.New(moves.Config{
+	l.transfers = volumetransfer.New(volumetransfer.Config{
 		Node:      cfg.Node,
 		Store:     cfg.Store,
 		Runner:    cfg.Transfers,
@@ -25,10 +26,10 @@ func (l *leadership) startMover(ctx context.Context) {
 		Snapshots: cfg.Snapshots,
 		Logger:    cfg.Logger,
 	})
-	l.running.Go(func() { l.mover.Run(transfer.WithTerm(ctx, l.term)) })
+	l.running.Go(func() { l.transfers.Run(transfer.WithTerm(ctx, l.term)) })
 }
 
-// AwaitVolumes implements moves.Hosts.
+// AwaitVolumes implements volumetransfer.Hosts.
 func (l *leadership) AwaitVolumes(ctx context.Context, node string, volumes []state.VolumeRef) error {
 	ctx, cancel := context.WithTimeoutCause(ctx, inventoryTimeout, msg.Error("the target does not list the volume"))
 	defer cancel()
@@ -71,15 +72,14 @@ func (s *orderStream) lists(volumes []state.VolumeRef) bool {
 	return !slices.ContainsFunc(volumes, func(r state.VolumeRef) bool { return !s.listed[wire.VolumeRef(r)] })
 }
 
-// HasVisitors implements moves.Hosts.
+// HasVisitors implements volumetransfer.Hosts.
 func (l *leadership) HasVisitors(host *state.Node, instances []state.Instance) bool {
 	return slices.ContainsFunc(instances, func(in state.Instance) bool {
 		return in.Status.State == state.Running && l.hasVisitors(&in, host)
 	})
 }
 
-// ProvideImage implements moves.Hosts.
-func (l *leadership) ProvideImage(ctx context.Context, node string, in *state.Instance,
-	progress func(msg.Text, int)) error {
+// Provide implements volumetransfer.Hosts.
+func (l *leadership) Provide(ctx context.Context, node string, in *state.Instance, progress func(msg.Text, int)) error {
 	return l.supply.Provide(ctx, node, in, progress)
 }

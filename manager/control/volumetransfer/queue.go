@@ -1,4 +1,4 @@
-package dispatch
+package volumetransfer
 
 import (
 	"context"
@@ -19,10 +19,12 @@ const (
 	maxTransfers = 8
 	// hostPatience is how long a user's transfer waits for Docker hosts that are reconnecting.
 	hostPatience = 30 * time.Second
+	// maxReasons limits the hosts in a message.
+	maxReasons = 10
 )
 
-// scheduleTransfers ends the transfers that cannot succeed, and starts queued ones.
-func (p *placer) scheduleTransfers(ctx context.Context, active []state.VolumeTransfer) error {
+// advanceQueue ends the transfers that cannot succeed, and starts queued ones.
+func (p *Planner) advanceQueue(ctx context.Context, active []state.VolumeTransfer) error {
 	running, draining := 0, 0
 	count := func(t *state.VolumeTransfer) {
 		running++
@@ -39,9 +41,9 @@ func (p *placer) scheduleTransfers(ctx context.Context, active []state.VolumeTra
 		}
 	}
 	for _, t := range active {
-		err := p.d.store.View(func(tx *state.Tx) error { return tx.CheckTransfer(&t) })
-		room := running < maxTransfers && (t.Cause != state.ForDrain || draining < maxTransfers/2)
-		if err == nil && t.Phase == state.TransferQueued && room {
+		err := p.cfg.Store.View(func(tx *state.Tx) error { return tx.CheckTransfer(&t) })
+		free := running < maxTransfers && (t.Cause != state.ForDrain || draining < maxTransfers/2)
+		if err == nil && t.Phase == state.TransferQueued && free {
 			var started bool
 			if started, err = p.startTransfer(ctx, &t); started {
 				count(&t)
@@ -49,7 +51,7 @@ func (p *placer) scheduleTransfers(ctx context.Context, active []state.VolumeTra
 		}
 		var refused *fault.Error
 		if errors.As(err, &refused) && refused.Code == fault.Conflict {
-			_, err = p.d.node.Propose(ctx, &state.VolumeTransferFailed{ID: t.ID, Reason: refused.Sentence(),
+			_, err = p.cfg.Node.Propose(ctx, &state.VolumeTransferFailed{ID: t.ID, Reason: refused.Sentence(),
 				At: time.Now().UTC()})
 		}
 		if err != nil {
@@ -60,13 +62,13 @@ func (p *placer) scheduleTransfers(ctx context.Context, active []state.VolumeTra
 }
 
 // startTransfer starts a queued transfer if it has a target. Otherwise, an automatic one waits and a user's is refused.
-func (p *placer) startTransfer(ctx context.Context, t *state.VolumeTransfer) (started bool, err error) {
+func (p *Planner) startTransfer(ctx context.Context, t *state.VolumeTransfer) (started bool, err error) {
 	var to string
 	var obstacle msg.Text
-	err = p.d.store.View(func(tx *state.Tx) error {
+	err = p.cfg.Store.View(func(tx *state.Tx) error {
 		affected, err := tx.InstancesAffectedBy(t)
 		from := p.hosts[t.From]
-		if err == nil && t.Cause == state.ForDrain && from != nil && p.lead.HasVisitors(&from.Node, affected) {
+		if err == nil && t.Cause == state.ForDrain && from != nil && p.cfg.Hosts.HasVisitors(&from.Node, affected) {
 			obstacle = state.TransferVisitorsText
 		} else if err == nil {
 			to, obstacle, err = p.pickTarget(tx, t, affected)
@@ -78,19 +80,19 @@ func (p *placer) startTransfer(ctx context.Context, t *state.VolumeTransfer) (st
 		return false, err
 	case to != "":
 		t.To = to
-		advanced, err := p.d.node.Propose(ctx, &state.VolumeTransferAdvanced{ID: t.ID, Phase: state.TransferCopying,
+		advanced, err := p.cfg.Node.Propose(ctx, &state.VolumeTransferAdvanced{ID: t.ID, Phase: state.TransferCopying,
 			To: to, At: time.Now().UTC()})
 		return advanced == true, err
 	case (t.Cause == "" || t.Cause == state.ForColocate) && !p.awaitsHosts(t):
 		return false, fault.New(fault.Conflict, obstacle)
 	case obstacle != t.Status:
-		_, err = p.d.node.Propose(ctx, &state.VolumeTransferProgressed{ID: t.ID, Status: obstacle})
+		_, err = p.cfg.Node.Propose(ctx, &state.VolumeTransferProgressed{ID: t.ID, Status: obstacle})
 	}
 	return false, err
 }
 
-func (p *placer) awaitsHosts(t *state.VolumeTransfer) bool {
-	recent := time.Since(t.RequestedAt) < hostPatience || time.Since(p.lead.began) < hostPatience
+func (p *Planner) awaitsHosts(t *state.VolumeTransfer) bool {
+	recent := time.Since(t.RequestedAt) < hostPatience || time.Since(p.began) < hostPatience
 	return recent && slices.ContainsFunc(p.ids, func(id string) bool {
 		h := p.hosts[id]
 		return (h.Away != "" || h.Unchecked && p.restricted(t.Refs()[0].Project)) && h.Node.Health != state.Down
@@ -98,7 +100,7 @@ func (p *placer) awaitsHosts(t *state.VolumeTransfer) bool {
 }
 
 // pickTarget returns the best host on which all of the transfer's apps can run, or the reason why there is none.
-func (p *placer) pickTarget(tx *state.Tx, t *state.VolumeTransfer,
+func (p *Planner) pickTarget(tx *state.Tx, t *state.VolumeTransfer,
 	affected []state.Instance) (id string, reason msg.Text, err error) {
 	if from := p.hosts[t.From]; t.Kind == state.TransferMove && from != nil {
 		if why := cannotTransfer(from); why != "" {
@@ -131,7 +133,7 @@ func (p *placer) pickTarget(tx *state.Tx, t *state.VolumeTransfer,
 		return "", "There is no other Docker host.", nil
 	case len(fitting) == 0:
 		return "", msg.New("No Docker host is available for the volume. %s",
-			msg.Join(" ", against[:min(len(against), shownSilent)]...)), nil
+			msg.Join(" ", against[:min(len(against), maxReasons)]...)), nil
 	}
 	neighbors, err := tx.Volumes().NeighborHosts(t.Refs()[0])
 	fitting = preferring(fitting, func(h schedule.Host) bool { return slices.Contains(neighbors, h.Node.ID) })
@@ -151,7 +153,7 @@ func preferring(hosts []schedule.Host, preferred func(schedule.Host) bool) []sch
 
 // wantsOf returns the placement requirements of the active instances, followed by those of the containers that could
 // start one. The result is never empty.
-func (p *placer) wantsOf(tx *state.Tx, t *state.VolumeTransfer, affected []state.Instance) ([]schedule.Want, error) {
+func (p *Planner) wantsOf(tx *state.Tx, t *state.VolumeTransfer, affected []state.Instance) ([]schedule.Want, error) {
 	var wants []schedule.Want
 	for i := range affected {
 		if in := &affected[i]; in.Status.Active() {
@@ -193,7 +195,8 @@ func cannotTransfer(h *schedule.Host) msg.Text {
 	return h.Away
 }
 
-func (p *placer) againstTarget(tx *state.Tx, t *state.VolumeTransfer, wants []schedule.Want, h schedule.Host) msg.Text {
+func (p *Planner) againstTarget(tx *state.Tx, t *state.VolumeTransfer, wants []schedule.Want,
+	h schedule.Host) msg.Text {
 	if err := tx.CheckTransferTarget(t, h.Node.ID); err != nil {
 		return sentence(err)
 	}
@@ -201,7 +204,7 @@ func (p *placer) againstTarget(tx *state.Tx, t *state.VolumeTransfer, wants []sc
 		return why
 	}
 	if t.Kind == state.TransferRestore {
-		if err := p.d.cfg.Snapshots.OffOn(h.Node.ID); err != nil {
+		if err := p.cfg.Snapshots.OffOn(h.Node.ID); err != nil {
 			return sentence(err)
 		}
 	}
@@ -216,12 +219,4 @@ func (p *placer) againstTarget(tx *state.Tx, t *state.VolumeTransfer, wants []sc
 		h.Usage.MemoryBytes += want.Spec.ReservedMemory
 	}
 	return ""
-}
-
-func sentence(err error) msg.Text {
-	var refused *fault.Error
-	if errors.As(err, &refused) {
-		return refused.Sentence()
-	}
-	return msg.OfError(err)
 }

@@ -1,4 +1,4 @@
-package moves
+package volumetransfer
 
 import (
 	"context"
@@ -15,12 +15,13 @@ import (
 )
 
 const (
-	// retryDelay grows with each attempt, so that the attempts outlast the restart of an agent.
-	retryDelay = 2 * time.Second
 	// stopTimeout limits the wait for the apps to stop, which includes sending their logs.
 	stopTimeout = 3 * time.Minute
 	pollEvery   = time.Second
 )
+
+// retries are long enough for the attempts to outlast the restart of an agent.
+var retries = backoff.Policy{First: 2 * time.Second, Max: 12 * time.Second}
 
 // attempts limits how often a phase is tried. The apps are down while switching, and a half-replaced volume is useless.
 var attempts = map[state.TransferPhase]int{
@@ -70,7 +71,7 @@ func (e *execution) run(ctx context.Context) {
 			}
 		}
 		e.progress.begin(msg.New("%s Retrying.", reason))
-		_ = backoff.Sleep(ctx, time.Duration(failures[t.Phase])*retryDelay)
+		_ = backoff.Sleep(ctx, retries.Delay(failures[t.Phase]))
 	}
 }
 
@@ -150,7 +151,7 @@ func (e *execution) provideImages(ctx context.Context) error {
 	affected, err := e.affected()
 	for _, in := range affected {
 		if err == nil && in.Status.State == state.Running {
-			err = e.Hosts.ProvideImage(ctx, e.t.To, &in, func(step msg.Text, _ int) { e.progress.begin(step) })
+			err = e.Hosts.Provide(ctx, e.t.To, &in, func(step msg.Text, _ int) { e.progress.begin(step) })
 		}
 	}
 	return err

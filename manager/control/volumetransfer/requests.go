@@ -1,4 +1,4 @@
-package dispatch
+package volumetransfer
 
 import (
 	"context"
@@ -7,6 +7,7 @@ import (
 
 	"github.com/google/uuid"
 
+	"kiosc/cluster/backoff"
 	"kiosc/cluster/fault"
 	"kiosc/cluster/msg"
 	"kiosc/cluster/spec"
@@ -15,25 +16,25 @@ import (
 )
 
 const (
-	// The delay before an automatic transfer is repeated doubles from the first to the last of these.
-	firstTransferRetry = 5 * time.Second
-	lastTransferRetry  = 15 * time.Minute
 	// maxDrainQueue limits a drain's active transfers, and maxDrainRequests those that one pass adds.
 	maxDrainQueue    = 200
 	maxDrainRequests = 10
 )
 
+// repeats are the delays before a failed automatic transfer is requested again.
+var repeats = backoff.Policy{First: 5 * time.Second, Max: 15 * time.Minute}
+
 // due reports whether an automatic transfer may follow this one.
 func due(last *state.VolumeTransfer) bool {
-	delay := min(firstTransferRetry<<min(last.Failures, 10), lastTransferRetry)
+	delay := repeats.Delay(last.Failures + 1)
 	return !last.Active() && (last.Phase != state.TransferFailed || time.Since(last.EndedAt) >= delay)
 }
 
 // requestTransfer queues an automatic transfer unless the volume has one, or has had a failure recently. It returns the
 // reason if the state refuses it.
-func (p *placer) requestTransfer(ctx context.Context, c state.VolumeTransferRequested) (refusal msg.Text, err error) {
+func (p *Planner) requestTransfer(ctx context.Context, c state.VolumeTransferRequested) (refusal msg.Text, err error) {
 	var last state.VolumeTransfer
-	err = p.d.store.View(func(tx *state.Tx) (err error) {
+	err = p.cfg.Store.View(func(tx *state.Tx) (err error) {
 		last, err = tx.TransferOf(c.Volume)
 		return err
 	})
@@ -41,16 +42,15 @@ func (p *placer) requestTransfer(ctx context.Context, c state.VolumeTransferRequ
 		return "", err
 	}
 	c.ID, c.At = uuid.NewString(), time.Now().UTC()
-	if _, err = p.d.node.Propose(ctx, &c); fault.CodeOf(err) == fault.Conflict {
+	if _, err = p.cfg.Node.Propose(ctx, &c); fault.CodeOf(err) == fault.Conflict {
 		return sentence(err), nil
 	}
 	return "", err
 }
 
 // drainVolumes requests moves for the volumes on draining hosts.
-func (p *placer) drainVolumes(ctx context.Context, active []state.VolumeTransfer) error {
-	l := p.lead
-	if time.Now().Before(l.nextDrainPass) || !p.d.hasLevel(state.ReleaseA3110a68) {
+func (p *Planner) drainVolumes(ctx context.Context, active []state.VolumeTransfer) error {
+	if time.Now().Before(p.nextDrainPass) || !p.enabled() {
 		return nil
 	}
 	for _, id := range p.ids {
@@ -58,19 +58,19 @@ func (p *placer) drainVolumes(ctx context.Context, active []state.VolumeTransfer
 		if h.Node.Availability != state.Draining || h.Node.Health == state.Down {
 			continue
 		}
-		room := maxDrainQueue
+		free := maxDrainQueue
 		for _, t := range active {
 			if t.From == id {
-				room--
+				free--
 			}
 		}
 		var waiting []state.VolumeRef
 		began := time.Now()
-		err := p.d.store.View(func(tx *state.Tx) (err error) {
-			waiting, err = tx.MovableVolumes(id, min(room, maxDrainRequests), due)
+		err := p.cfg.Store.View(func(tx *state.Tx) (err error) {
+			waiting, err = tx.MovableVolumes(id, min(free, maxDrainRequests), due)
 			return err
 		})
-		l.nextDrainPass = time.Now().Add(10 * time.Since(began)) // a host can have thousands of volumes
+		p.nextDrainPass = time.Now().Add(10 * time.Since(began)) // a host can have thousands of volumes
 		for _, r := range waiting {
 			if err == nil {
 				_, err = p.requestTransfer(ctx, state.VolumeTransferRequested{Volume: r, Kind: state.TransferMove,
@@ -85,9 +85,10 @@ func (p *placer) drainVolumes(ctx context.Context, active []state.VolumeTransfer
 }
 
 // colocate requests moves that bring the volumes of an instance to one host on which it can run.
-func (p *placer) colocate(ctx context.Context, c *state.Instance, volumes []state.Volume) (msg.Text, error) {
+func (p *Planner) colocate(ctx context.Context, in *state.Instance, want schedule.Want,
+	volumes []state.Volume) (msg.Text, error) {
 	volumes = slices.DeleteFunc(volumes, func(v state.Volume) bool { return v.Lost || p.hosts[v.Host] == nil })
-	to := p.commonHost(c, volumes)
+	to := p.commonHost(in, want, volumes)
 	for _, v := range volumes {
 		if to == "" || v.Host == to {
 			continue
@@ -104,8 +105,7 @@ func (p *placer) colocate(ctx context.Context, c *state.Instance, volumes []stat
 // commonHost returns where an instance's volumes should be, or "" if none should move. It prefers the host of a
 // project's volume, because moving that would also move the personal volumes of all users. A host without any of them
 // is chosen only if the instance's definition or egress policy rules out theirs.
-func (p *placer) commonHost(c *state.Instance, volumes []state.Volume) string {
-	want := schedule.Want{Spec: &c.Spec, Node: c.Node, Data: p.data[c.ID], Restricted: p.restricted(c.Project)}
+func (p *Planner) commonHost(in *state.Instance, want schedule.Want, volumes []state.Volume) string {
 	var homes, shared []schedule.Host
 	for _, v := range volumes {
 		h := schedule.Without(want, *p.hosts[v.Host])
@@ -135,22 +135,22 @@ func (p *placer) commonHost(c *state.Instance, volumes []state.Volume) string {
 			others = append(others, *h)
 		}
 	}
-	others = preferring(others, func(h schedule.Host) bool { return h.Node.ID != p.transfers[c.ID].To })
+	others = preferring(others, func(h schedule.Host) bool { return h.Node.ID != p.transfers[in.ID].To })
 	id, _ := schedule.Pick(want, others)
 	return id
 }
 
 // recoverVolume requests the restore of a volume that is lost, or whose host is down if the container asks for that. It
 // returns why the instance must wait, because it would otherwise start with an empty volume.
-func (p *placer) recoverVolume(ctx context.Context, c *state.Instance, v *state.Volume) (wait msg.Text, err error) {
+func (p *Planner) recoverVolume(ctx context.Context, in *state.Instance, v *state.Volume) (wait msg.Text, err error) {
 	home := p.hosts[v.Host]
 	down := !v.Lost && !v.Reserved && home != nil && home.Node.Health == state.Down
-	if !v.Lost && v.Host != "" && !v.Reserved && !(down && c.Spec.AutoRestore) {
+	if !v.Lost && v.Host != "" && !v.Reserved && !(down && in.Spec.AutoRestore) {
 		return "", nil
 	}
 	var repository state.SnapshotRepository
 	var adopting, restorable bool
-	err = p.d.store.View(func(tx *state.Tx) (err error) {
+	err = p.cfg.Store.View(func(tx *state.Tx) (err error) {
 		adopting = tx.SnapshotAdoptionPending()
 		if repository, err = tx.CurrentRepository(v.VolumeRef); err == nil {
 			restorable, err = tx.HasSnapshots(&repository)
@@ -160,9 +160,9 @@ func (p *placer) recoverVolume(ctx context.Context, c *state.Instance, v *state.
 	switch {
 	case err != nil:
 		return "", err
-	case p.d.cfg.Snapshots == nil:
+	case p.cfg.Snapshots == nil:
 		return "", nil
-	case adopting && (restorable || p.d.cfg.Snapshots.Off() == nil):
+	case adopting && (restorable || p.cfg.Snapshots.Off() == nil):
 		return "Waiting for Kiosc to search the content store for snapshots after the restore.", nil
 	case repository.RecoveryPoint.ID == "" && restorable && v.Lost:
 		return msg.New("The volume %s is lost, and its snapshots hold only files that were replaced later. Restore "+
@@ -178,29 +178,30 @@ func (p *placer) recoverVolume(ctx context.Context, c *state.Instance, v *state.
 	return msg.New("Restoring the volume %s from its recovery point.", v.Name), err
 }
 
-// transferVolumes requests the transfers that an instance needs before it can start. It returns why it must wait.
-func (p *placer) transferVolumes(ctx context.Context, c *state.Instance) (wait msg.Text, err error) {
-	if c.Status.Pending() && !c.Status.Active() || !p.d.hasLevel(state.ReleaseA3110a68) {
+// Prepare requests the transfers that an instance needs before it can start. data are its data mounts. It
+// returns why the instance must wait.
+func (p *Planner) Prepare(ctx context.Context, in *state.Instance, data []state.DataMount) (wait msg.Text, err error) {
+	if in.Status.Pending() && !in.Status.Active() || !p.enabled() {
 		return "", nil
 	}
-	host := p.hosts[c.Node]
-	if host != nil && host.Node.Health != state.Down && c.Status.Pending() && !c.Status.Starting() {
+	host := p.hosts[in.Node]
+	if host != nil && host.Node.Health != state.Down && in.Status.Pending() && !in.Status.Starting() {
 		return "", nil // the order creates no Docker container
 	}
 	var volumes []state.Volume
-	err = p.d.store.View(func(tx *state.Tx) (err error) {
-		volumes, p.transfers[c.ID], err = transferState(tx, c.Project, c.Spec.Volumes)
+	err = p.cfg.Store.View(func(tx *state.Tx) (err error) {
+		volumes, p.transfers[in.ID], err = transferState(tx, in.Project, in.Spec.Volumes)
 		if err == nil {
-			p.stale[c.ID], err = tx.StaleHostsOf(c)
+			p.stale[in.ID], err = tx.StaleHostsOf(in)
 		}
 		return err
 	})
-	t := p.transfers[c.ID]
-	if err != nil || t.Locks() || t.Active() && !c.Status.Pending() {
+	t := p.transfers[in.ID]
+	if err != nil || t.Locks() || t.Active() && !in.Status.Pending() {
 		return transferText(&t), err
 	}
 	for _, v := range volumes {
-		why, err := p.recoverVolume(ctx, c, &v)
+		why, err := p.recoverVolume(ctx, in, &v)
 		if err != nil {
 			return "", err
 		}
@@ -208,8 +209,9 @@ func (p *placer) transferVolumes(ctx context.Context, c *state.Instance) (wait m
 			wait = msg.Join(" ", why, failureText(&t))
 		}
 	}
-	if wait == "" && c.Status.Pending() && !t.Active() {
-		return p.colocate(ctx, c, volumes)
+	if wait == "" && in.Status.Pending() && !t.Active() {
+		want := schedule.Want{Spec: &in.Spec, Node: in.Node, Data: data, Restricted: p.restricted(in.Project)}
+		return p.colocate(ctx, in, want, volumes)
 	}
 	return wait, nil
 }
@@ -252,14 +254,4 @@ func failureText(t *state.VolumeTransfer) msg.Text {
 		return ""
 	}
 	return t.Status
-}
-
-// readmit lets an app restart on a draining host after the move for which it was stopped has failed.
-func (p *placer) readmit(c *state.Instance, host schedule.Host) schedule.Host {
-	t := p.transfers[c.ID]
-	if t.From == host.Node.ID && c.Status.Starting() && c.Status.ActionUser == "" &&
-		(t.Phase == state.TransferFailed || t.Failures > 0) {
-		host.Node.Availability, host.Full = state.Active, ""
-	}
-	return host
 }

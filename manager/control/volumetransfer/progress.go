@@ -1,4 +1,4 @@
-package moves
+package volumetransfer
 
 import (
 	"context"

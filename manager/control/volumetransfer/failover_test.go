@@ -1,4 +1,4 @@
-package moves_test
+package volumetransfer_test
 
 import (
 	"context"
@@ -12,7 +12,7 @@ import (
 
 	"kiosc/cluster/state"
 	"kiosc/cluster/transfer"
-	"kiosc/manager/control/moves"
+	"kiosc/manager/control/volumetransfer"
 	"kiosc/manager/managertest"
 	"kiosc/manager/service"
 )
@@ -20,7 +20,7 @@ import (
 // restoringHost is a Docker host whose jobs succeed. downloaded is called once the snapshot is in the staging volume.
 type restoringHost struct {
 	digestHosts
-	moves.Snapshots
+	volumetransfer.Snapshots
 	downloaded func()
 	written    bool
 }
@@ -57,11 +57,11 @@ func TestFailover_WritesOnlyWhileTheVolumeIsLost(t *testing.T) {
 				s.Do(&state.VolumesReported{Node: managertest.Host, Present: []state.VolumeRef{v}, At: time.Now()})
 			}
 		}}
-		mover := moves.New(moves.Config{Node: s.Node, Store: s.Node.Store(), Runner: host, Hosts: host, Snapshots: host,
-			Logger: slog.New(slog.DiscardHandler)})
+		controller := volumetransfer.New(volumetransfer.Config{Node: s.Node, Store: s.Node.Store(), Runner: host,
+			Hosts: host, Snapshots: host, Logger: slog.New(slog.DiscardHandler)})
 		ctx, cancel := context.WithCancel(t.Context())
 		var running sync.WaitGroup
-		running.Go(func() { mover.Run(ctx) })
+		running.Go(func() { controller.Run(ctx) })
 		require.Eventually(t, func() bool { return !s.TransferOf(v).EndedAt.IsZero() }, managertest.Patience,
 			10*time.Millisecond)
 		cancel()
