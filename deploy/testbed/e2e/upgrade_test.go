@@ -30,9 +30,17 @@ func TestUpgrade_OneByOneUnderLoad(t *testing.T) {
 }
 
 func upgradeUnderLoad(t *testing.T, earlier string, level int) {
-	c := &cluster{testbed.StartCluster(t, testbed.Options{Managers: 3, Agents: 2, Shared: true, Program: earlier}),
-		map[string]string{}}
+	o, hasStore := testbed.Options{Managers: 3, Agents: 2, Shared: true, Program: earlier}, level >= 6
+	if hasStore {
+		o.ManagerEnv = []string{"KIOSC_STORE=" + t.TempDir(), "KIOSC_IMAGE_ARCHIVE=false",
+			"KIOSC_SCHEDULED_SNAPSHOTS=false"}
+	}
+	c := &cluster{testbed.StartCluster(t, o), map[string]string{}}
 	ids, unharmed := c.occupy(2)
+	var work *mixedWork
+	if hasStore {
+		work = &mixedWork{Cluster: c.Cluster, app: startAppWithVolume(c.Cluster, mixedVolume)}
+	}
 	written, uploaded := c.writers(100*time.Millisecond), c.uploaders(200*time.Millisecond)
 
 	leader := c.Leader()
@@ -53,13 +61,24 @@ func upgradeUnderLoad(t *testing.T, earlier string, level int) {
 	}
 	install(order[0], "")
 	install(order[0], earlier) // back again, which is possible until all know what is new
-	for _, m := range order {
+	for i, m := range order {
+		if hasStore && i == 1 {
+			require.NotSame(t, order[0], c.Leader(), "an old manager leads")
+			work.requestThrough(order[0], order[1])
+		} else if hasStore && i == 2 {
+			install(m, earlier) // a new manager takes over
+			require.NotSame(t, m, c.Leader(), "a new manager leads")
+			work.requestThrough(order...)
+		}
 		status, err := m.Status()
 		require.NoError(t, err)
 		require.Equal(t, level, status.FeatureLevel, "nothing new is in use while an earlier version is there")
 		install(m, "")
 	}
 	c.Wait(moment, "what is new is in use", func() bool { return c.Status().FeatureLevel > level })
+	if hasStore {
+		work.requestThrough(order[0]) // as recorded operations, with old agents
+	}
 	for i := 1; i <= 2; i++ {
 		a := c.Agent(i)
 		a.Stop()
