@@ -59,6 +59,7 @@ var adminTabs = []adminTab{
 	{Group: "Access", Path: "timeline", Label: "Timeline", Icon: "clock-history", Href: "/timeline/site"},
 	{Group: "Workloads", Path: "containers", Label: "Containers", Icon: "box"},
 	{Group: "Workloads", Path: "volumes", Label: "Volumes", Icon: "database"},
+	{Group: "Workloads", Path: "operations", Label: "Operations", Icon: "hourglass-split"},
 	{Group: "Workloads", Path: "not-in-kiosc", Label: "Unmanaged containers", Icon: "question-square"},
 	{Group: "Cluster", Path: "nodes", Label: "Nodes", Icon: "hdd-rack"},
 	{Group: "Cluster", Path: "topology", Label: "Topology", Icon: "diagram-3"},

@@ -38,7 +38,6 @@ var unasked = map[string]string{
 	"/project/invites/resend/{{.ID}}":                 "gives another link in place of the old one",
 	"/project/members/update/{{$.Project.ID}}":        "the role before undoes it",
 	"/kioscadmin/users/erase/{{.ID}}":                 "is the answer to a question",
-	"/volumes/cancel/{{.Path}}":                       "changes no data",
 	"/volumes/export/{{.Path}}":                       "changes nothing",
 	"/volumes/export/{{$.Path}}?conflict={{.HostID}}": "changes nothing",
 	"/volumes/export/{{$.Path}}?snapshot={{.ID}}":     "changes nothing",

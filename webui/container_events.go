@@ -100,6 +100,7 @@ type containerSource struct {
 	stateOnly, noLog bool
 	place            logCursor
 	blocked          liveBlocked
+	operations       liveOperations
 	state            []byte // the last sent one
 	awaited          bool   // the loading page opens the app with one of the next changes
 }
@@ -136,7 +137,14 @@ func (s *containerSource) send(f *feed) (again time.Duration, err error) {
 	if err != nil {
 		return 0, err
 	}
-	shown.Blocked = blocked
+	if !s.stateOnly {
+		soon, err := s.operations.refresh(f, view.Container.ID)
+		if err != nil {
+			return 0, err
+		}
+		wait = cmp.Or(soon, wait) // both are checked again then
+	}
+	shown.Blocked, shown.Operations = blocked, s.operations.html
 	now, err := json.Marshal(shown)
 	if err != nil {
 		return 0, fmt.Errorf("encoding a state: %w", err)

@@ -195,6 +195,8 @@ type detailState struct {
 	Primary state.Action `json:"primary"`
 	// Blocked is the HTML of the blocked destinations.
 	Blocked string `json:"blocked,omitempty"`
+	// Operations is the HTML of the active operations.
+	Operations string `json:"operations,omitempty"`
 }
 
 // detailState has the overview's alerts as its Failure, or only the problem for the loading page.

@@ -7,7 +7,6 @@ import (
 	"slices"
 	"strconv"
 	"strings"
-	"sync/atomic"
 	"time"
 
 	"github.com/gofiber/fiber/v2"
@@ -17,7 +16,6 @@ import (
 	"kiosc/cluster/notation"
 	"kiosc/cluster/state"
 	"kiosc/manager/auth"
-	"kiosc/manager/locale"
 	"kiosc/manager/service/versions"
 )
 
@@ -113,20 +111,19 @@ func (ui *UI) showPublish(v *request) error {
 	return render(v.Ctx, fiber.StatusOK, p)
 }
 
-// publish continues if the browser leaves, because the version then simply appears in the list.
+// publish leads to the Versions tab, which shows the progress and the outcome.
 func (ui *UI) publish(v *request) error {
 	p, in, err := ui.publishPage(v)
 	if err != nil {
 		return err
 	}
+	started, err := ui.svc.Versions.StartPublish(v.UserContext(), v.Actor, p.ID, in)
+	location := publishedPage(p.ID, started.ID)
 	if wantsJSON(v.Ctx) {
-		actor, language := v.Actor, languageOf(v.Ctx)
-		ui.stream(v.Ctx, func(to *stream) { ui.streamPublishing(to, language, actor, p.ID, in) })
-		return nil
+		return respondToPublishScript(v, location, err)
 	}
-	version, err := ui.svc.Versions.Publish(ui.done, v.Actor, p.ID, in, nil)
 	if err == nil {
-		return v.Redirect(publishedPage(&version))
+		return v.Redirect(location)
 	}
 	status, fields, message, show := formError(v.Ctx, err)
 	if !show {
@@ -139,53 +136,17 @@ func (ui *UI) publish(v *request) error {
 	return render(v.Ctx, status, p)
 }
 
-func publishedPage(version *versions.View) string {
-	return versionsPath + version.App + "?published=" + version.ID
-}
+func publishedPage(app, version string) string { return versionsPath + app + "?published=" + version }
 
-// publishEvent is the progress or the result of publishing, for frontend/src/publish.ts.
-type publishEvent struct {
-	Step     string `json:"step,omitempty"`
-	Error    string `json:"error,omitempty"`
-	Location string `json:"location,omitempty"`
-}
-
-// publishEvery is how often the progress is sent, which also keeps reverse proxies from closing the connection.
-const publishEvery = time.Second
-
-func (ui *UI) streamPublishing(to *stream, l locale.Language, a auth.Actor, app string, in versions.Input) {
-	var progress atomic.Pointer[versions.Progress]
-	progress.Store(&versions.Progress{Step: "Publishing…"})
-	result := make(chan publishEvent, 1)
-	go func() {
-		version, err := ui.svc.Versions.Publish(to.done, a, app, in, func(p versions.Progress) { progress.Store(&p) })
-		if err == nil {
-			result <- publishEvent{Location: publishedPage(&version)}
-			return
-		}
-		if fault.CodeOf(err) == fault.Internal {
-			ui.opts.Logger.Error("publishing a version failed", "container", app, "error", err)
-		}
-		result <- publishEvent{Error: l.Text(sentenceOf(err))}
-	}()
-	send := func(e publishEvent) {
-		data, _ := json.Marshal(e)
-		_ = to.send("data: %s\n\n", data) // the browser may have left
+// respondToPublishScript sends the last event that the script of an earlier release expects from the form.
+func respondToPublishScript(v *request, location string, failure error) error {
+	event := map[string]string{"location": location}
+	if fault.CodeOf(failure) == fault.Internal {
+		return failure
+	} else if failure != nil {
+		event = map[string]string{"error": languageOf(v.Ctx).Text(sentenceOf(failure))}
 	}
-	tick := time.NewTicker(publishEvery)
-	defer tick.Stop()
-	for {
-		select {
-		case e := <-result:
-			send(e)
-			return
-		case <-tick.C:
-			now := progress.Load()
-			step := now.Step
-			if now.Bytes > 0 {
-				step = msg.New("%s (%s)", step, msg.Bytes(now.Bytes))
-			}
-			send(publishEvent{Step: l.Text(step)})
-		}
-	}
+	data, _ := json.Marshal(event) // strings cannot fail
+	v.Set(fiber.HeaderContentType, "text/event-stream")
+	return v.SendString("data: " + string(data) + "\n\n")
 }

@@ -5,6 +5,7 @@ import (
 	"kiosc/cluster/state"
 	"kiosc/manager/auth"
 	"kiosc/manager/service/apps"
+	"kiosc/manager/service/operations"
 )
 
 // The URL of a tab is its path and the ID of a container or an instance.
@@ -62,6 +63,8 @@ type appFrame struct {
 	Primary state.Action
 	// Page selects the items of the header.
 	Page apps.PageView
+	// Operations are the active ones.
+	Operations []operationPart
 	// Feed is the query of the event stream, and LogCursor where its log starts.
 	Feed      string
 	LogCursor uint64
@@ -87,6 +90,9 @@ func (ui *UI) appFrame(v *request, view apps.ContainerView, path string) (f appF
 		Feed:    "log=false",
 	}
 	if f.Trail, err = ui.versionTrail(v, &view); err != nil {
+		return f, err
+	}
+	if f.Operations, err = ui.activeOperations(v.Actor, operations.Filter{Container: f.App}); err != nil {
 		return f, err
 	}
 	language := languageOf(v.Ctx)

@@ -3,6 +3,7 @@ package webui
 import (
 	"cmp"
 	"io"
+	"slices"
 	"strconv"
 
 	"github.com/gofiber/fiber/v2"
@@ -124,6 +125,8 @@ type appVersionsPage struct {
 	ImportURL  string
 	// Published is the name of the version that the user has just published.
 	Published string
+	// Requested is the operation instead, if it has not published the version.
+	Requested []operationPart
 }
 
 type projectVersionsPage struct {
@@ -153,22 +156,27 @@ func (ui *UI) appVersions(v *request) error {
 	if view.Container.Version != nil {
 		return v.Redirect(versionsPageOf(view.Project, view.Container.Version.Of))
 	}
+	p := appVersionsPage{CanPublish: view.Rights[auth.PublishVersion]}
+	// The operations are read first, so that a version is either among them or in the list.
+	if p.appFrame, err = ui.appFrame(v, view, versionsPath); err != nil {
+		return err
+	}
 	all, err := ui.svc.Versions.List(v.Actor, view.ID)
 	if err != nil {
 		return err
 	}
-	p := appVersionsPage{CanPublish: view.Rights[auth.PublishVersion]}
 	p.ImportURL = importVersionPath + view.Project + "?app=" + view.ID
 	if p.versionList, err = ui.versionList(v, all); err != nil {
 		return err
 	}
-	for _, row := range p.Versions {
-		if row.ID == v.Query("published") && row.Withdrawn == "" {
-			p.Published = row.Name
+	requested := v.Query("published") // a version has the ID of its operation
+	switch i := slices.IndexFunc(p.Versions, func(row publishedRow) bool { return row.ID == requested }); {
+	case i < 0:
+		if p.Requested, err = ui.requestedOperation(v.Actor, requested, view.ID, p.Operations); err != nil {
+			return err
 		}
-	}
-	if p.appFrame, err = ui.appFrame(v, view, versionsPath); err != nil {
-		return err
+	case p.Versions[i].Withdrawn == "":
+		p.Published = p.Versions[i].Name
 	}
 	return render(v.Ctx, fiber.StatusOK, p)
 }

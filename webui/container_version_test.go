@@ -14,6 +14,8 @@ import (
 	"kiosc/cluster/spec"
 	"kiosc/cluster/state"
 	"kiosc/manager/auth"
+	"kiosc/manager/client"
+	"kiosc/manager/managertest"
 	"kiosc/manager/service"
 	"kiosc/manager/service/versions"
 	"kiosc/webui"
@@ -24,7 +26,15 @@ func (s *testSite) publish(app, name string) (version string) {
 	got := s.post("contributor", "/containers/publish/"+app, "name", name)
 	require.Equal(s.T, 302, got.status, got.body)
 	_, version, _ = strings.Cut(got.header.Get("Location"), "?published=")
+	s.awaitSuccess(version)
 	return version
+}
+
+func (s *testSite) awaitSuccess(operation string) {
+	s.T.Helper()
+	o, err := s.Service.Operations.Wait(s.T.Context(), auth.Operator(), operation, managertest.Patience)
+	require.NoError(s.T, err)
+	require.Equal(s.T, client.OperationSucceeded, o.State, o.Error)
 }
 
 func TestVersionPages_PublishShowAndWithdraw(t *testing.T) {
@@ -55,7 +65,9 @@ func TestVersionPages_PublishShowAndWithdraw(t *testing.T) {
 		require.NoError(t, err)
 		return string(events)
 	}
-	require.Contains(t, streamed("v2"), `data: {"location":"/containers/versions/`+app)
+	v2, ok := strings.CutPrefix(streamed("v2"), `data: {"location":"/containers/versions/`+app+"?published=")
+	require.True(t, ok, v2)
+	s.awaitSuccess(strings.TrimSuffix(v2, "\"}\n\n"))
 	require.Contains(t, streamed("a b"), `data: {"error":"Enter a version name`)
 
 	s.Do(&state.VersionCheckEnded{Container: v1, Result: state.CheckFailed, Reason: "Out of memory", At: time.Now()})

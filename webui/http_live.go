@@ -135,7 +135,8 @@ func subjectOf(v *request, c liveContent) apps.Subject {
 	project, _ := id(v.Ctx, "project")
 	container, _ := id(v.Ctx, "container")
 	_, blocked := c.(blockedPart)
-	return apps.Subject{Project: project, Container: container, Blocked: blocked}
+	_, operations := c.(operationList)
+	return apps.Subject{Project: project, Container: container, Blocked: blocked, Operations: operations}
 }
 
 // pageSource sends the parts of a page that have changed.

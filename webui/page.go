@@ -66,7 +66,7 @@ var common = eachLanguage(func(l locale.Language) *template.Template {
 		"language": func() locale.Language { return l },
 		"msg":      msg.New,
 		"tr":       l.Text,
-	}), l, "frame.html", "parts.html")
+	}), l, "frame.html", "parts.html", "operation_parts.html")
 })
 
 // read adds templates to others, and translates the texts in them.

@@ -151,6 +151,7 @@ func TestGermanPagesHaveNoEnglish(t *testing.T) {
 		"/kioscadmin/overview/data-mounts", "/kioscadmin/overview/announcements", "/kioscadmin/overview/settings",
 		"/kioscadmin/overview/tasks", "/kioscadmin/overview/remote", "/timeline/site",
 		"/volumes/", "/volumes/project/PROJECT", "/volumes/detail/PROJECT/data", "/volumes/import/PROJECT/data",
+		"/operations/project/PROJECT", "/kioscadmin/overview/operations?all=true",
 		"/project/network/PROJECT", "/kioscadmin/overview/network",
 		"/kioscadmin/overview/volumes", "/kioscadmin/overview/backups", hostPage,
 		"/kioscadmin/users/detail/" + s.Users["guest"],
@@ -159,7 +160,7 @@ func TestGermanPagesHaveNoEnglish(t *testing.T) {
 		english := textsOn(t, s.get("root", path).body)
 		for _, text := range textsOn(t, s.get("root", path, "Accept-Language", "de").body) {
 			if uuid.Validate(text) != nil && strings.ContainsFunc(text, unicode.IsLetter) &&
-				!strings.HasPrefix(text, "http://") && !strings.HasPrefix(text, "publish_version, version: ") &&
+				!strings.HasPrefix(text, "http://") && !strings.HasPrefix(text, "publish_version, operation: ") &&
 				slices.Contains(english, text) && !slices.Contains(same, text) {
 				t.Errorf("%s is English on %s", text, path)
 			}

@@ -49,6 +49,7 @@ var projectSections = []struct {
 	{"Registries", "/containers/registries/", "key", auth.ManageCredentials, false, nil},
 	{"Network", networkPath, "shield-lock", auth.ViewLogs, false, nil},
 	{"Members", "/project/members/", "people", auth.ViewMembers, true, []string{"/project/invites/"}},
+	{"Operations", projectOperationsPath, "hourglass-split", auth.ViewLogs, false, nil},
 	{"Timeline", "/timeline/", "clock-history", auth.ViewTimeline, true, nil},
 	{"Settings", "/project/update/", "gear", auth.UpdateProject, true, []string{"/project/delete/"}},
 }

@@ -133,6 +133,7 @@ func (ui *UI) Register(app *fiber.App) {
 	ui.registerRegistries(app)
 	ui.registerImages(app)
 	ui.registerVolumes(app)
+	ui.registerOperations(app)
 	ui.registerActions(app)
 	ui.registerBulk(app)
 	ui.registerMove(app)

@@ -12,6 +12,7 @@ import (
 	"kiosc/manager/auth"
 	"kiosc/manager/client"
 	"kiosc/manager/service/apps"
+	"kiosc/manager/service/operations"
 	"kiosc/manager/service/volumes"
 )
 
@@ -47,6 +48,8 @@ type volumeContent struct {
 	// Targets are the hosts to which an administrator can move the volume.
 	Targets  []option
 	Deletion msg.Text
+	// Operations are the active ones, and the one that the visitor has just requested.
+	Operations []operationPart
 }
 
 type snapshotRow struct {
@@ -66,14 +69,17 @@ func (c volumeContent) pieces() (from localized, rows, parts []piece) {
 	for _, name := range []string{"status", "transfer", "actions", "about", "kept", "conflicts", "snapshots", "move"} {
 		parts = append(parts, piece{name, "volume-" + name, c})
 	}
-	return volumeTemplate, nil, parts
+	return volumeTemplate, nil, append(parts, piece{"operations", "operations", c.Operations})
 }
+
+func (c volumeContent) moves() bool { return anyActive(c.Operations) }
 
 type volumePage struct {
 	frame
 	Volume volumeContent
 	Follow followed
 	Trail  []crumb
+	Here   string
 }
 
 var volumeTemplate = parse("volume.html", "volume_parts.html")
@@ -92,6 +98,7 @@ func (ui *UI) volume(v *request) (err error) {
 		return err
 	}
 	p.frame, p.Trail = ui.frameAbout(v, p.Volume.Name), ui.volumeTrail(v)
+	p.Here = "/volumes/detail/" + p.Volume.Path
 	return render(v.Ctx, fiber.StatusOK, p)
 }
 
@@ -110,12 +117,20 @@ func (ui *UI) volumeTrail(v *request) []crumb {
 
 func (ui *UI) volumeContent(v *request) (lister, error) {
 	ref, err := volumeRef(v)
+	requested := strings.Clone(v.Query("operation"))
 	return func(a auth.Actor) (liveContent, error) {
 		view, err := ui.svc.Volumes.Get(a, ref)
 		if err != nil {
 			return nil, err
 		}
-		return ui.describeVolume(&view), nil
+		c := ui.describeVolume(&view)
+		active, err := ui.activeOperations(a, operations.Filter{Project: view.Project, Volume: view.Name})
+		if err != nil {
+			return nil, err
+		}
+		finished, err := ui.requestedOperation(a, requested, view.Name, active)
+		c.Operations = append(active, finished...)
+		return c, err
 	}, err
 }
 

@@ -21,7 +21,7 @@ type volumeAction func(ctx context.Context, v *request, ref state.VolumeRef) (ms
 
 func (ui *UI) registerVolumeActions(app *fiber.App) {
 	for name, h := range map[string]handler{
-		"snapshot": ui.actOnVolume(ui.snapshotVolume),
+		"snapshot": ui.snapshotVolume,
 		"restore":  ui.actOnVolume(ui.restoreVolume),
 		"move":     ui.actOnVolume(ui.moveVolume),
 		"cancel":   ui.actOnVolume(ui.cancelTransfer),
@@ -76,9 +76,21 @@ func (ui *UI) volumeRefused(v *request, ref state.VolumeRef, err error) error {
 	return v.Redirect(volumeURL(ref))
 }
 
-func (ui *UI) snapshotVolume(ctx context.Context, v *request, ref state.VolumeRef) (msg.Text, error) {
-	_, err := ui.svc.Volumes.Snapshot(ctx, v.Actor, ref, v.FormValue("pause") != "")
-	return "The snapshot was taken.", err
+// snapshotVolume leads to the volume's page, which shows the progress and the outcome.
+func (ui *UI) snapshotVolume(v *request) error {
+	ref, err := volumeRef(v)
+	if err != nil {
+		return err
+	}
+	operation, err := ui.svc.Volumes.StartSnapshot(ui.done, v.Actor, ref, v.FormValue("pause") != "")
+	switch {
+	case err != nil:
+		return ui.volumeRefused(v, ref, err)
+	case operation != "":
+		return v.Redirect(volumeURL(ref) + "?operation=" + operation)
+	}
+	ui.setFlash(v.Ctx, flash{Text: "The snapshot was taken."})
+	return v.Redirect(volumeURL(ref))
 }
 
 func (ui *UI) restoreVolume(ctx context.Context, v *request, ref state.VolumeRef) (msg.Text, error) {

@@ -47,9 +47,8 @@ type volumeEntry struct {
 // transferPart is a transfer with its progress.
 type transferPart struct {
 	volumes.Transfer
-	Amount  msg.Text
-	Percent int // -1 if unknown
-	Since   when
+	Bar   progressBar
+	Since when
 }
 
 // volumeTable is a page of a list of volumes.
@@ -221,13 +220,5 @@ func (ui *UI) transferPart(t *volumes.Transfer) *transferPart {
 	if t == nil {
 		return nil
 	}
-	p := &transferPart{Transfer: *t, Percent: -1, Since: ui.date(t.Started)}
-	switch {
-	case t.Total > 0:
-		p.Amount = msg.New("%s of %s", msg.Bytes(t.Done), msg.Bytes(t.Total))
-		p.Percent = min(100, int(100*float64(t.Done)/float64(t.Total)))
-	case t.Done > 0:
-		p.Amount = msg.Bytes(t.Done)
-	}
-	return p
+	return &transferPart{*t, progressOf(t.Done, t.Total), ui.date(t.Started)}
 }

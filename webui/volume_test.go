@@ -53,7 +53,7 @@ func TestVolumePages_LeadFromAnOutageToARestore(t *testing.T) {
 	_, next := s.followPage("guest", page)
 	require.Equal(t, page, s.post("guest", "/volumes/restore/"+path).header.Get("Location"))
 	s.Do(&state.VolumeTransferProgressed{ID: s.TransferOf(v).ID, Status: "Restoring the snapshot.", Done: 1, Total: 4})
-	next("transfer", `value="25"`)
+	next("operations", `value="25"`)
 	s.CompleteTransfer(v, other)
 	next("conflicts", "when the host returns")
 

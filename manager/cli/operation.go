@@ -17,7 +17,7 @@ import (
 	"kiosc/manager/client"
 )
 
-const operationHelp = "\n\nOPERATION is an ID, or at least its first 8 characters, as \"kiosc operation ls\" shows them."
+const operationHelp = "\n\nOPERATION is an ID, or its first 8 characters, as \"kiosc operation ls\" shows them."
 
 func newOperation() *cobra.Command {
 	cmd := &cobra.Command{Use: "operation", Short: "Follow and cancel long-running work"}
@@ -154,8 +154,9 @@ func newOperationWait() *cobra.Command {
 	return awaitingCommand(&cobra.Command{
 		Use:   "wait OPERATION",
 		Short: "Wait for an operation to finish",
-		Long: "Waits for an operation, and shows its progress on standard error. It exits with 0 only if the operation " +
-			"succeeds. It keeps waiting while a manager restarts. Ctrl-C and the timeout do not cancel the operation.",
+		Long: "Waits for an operation, and shows its progress on standard error. It exits with 0 only if the " +
+			"operation succeeds. It keeps waiting while a manager restarts. Ctrl-C and the timeout do not cancel " +
+			"the operation.",
 		Example: "  kiosc operation wait 4f2a91c0 --timeout 1h",
 	}, client.OperationSucceeded)
 }

@@ -61,7 +61,8 @@ func TestOperationWait_SurvivesAnOutage(t *testing.T) {
 	}
 	drop := func(http.ResponseWriter, *http.Request) { panic(http.ErrAbortHandler) }
 	responses := make(chan http.HandlerFunc, 5)
-	responses <- respond(client.Operation{State: client.OperationRunning, Progress: client.OperationProgress{Step: "Go"}})
+	progress := client.OperationProgress{Step: "Go"}
+	responses <- respond(client.Operation{State: client.OperationRunning, Progress: progress})
 	responses <- drop
 	responses <- drop
 	responses <- refuse(http.StatusServiceUnavailable, "No leader.")

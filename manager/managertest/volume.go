@@ -220,6 +220,13 @@ func (h *VolumeHosts) Take(ctx context.Context, _ auth.Actor, v state.VolumeRef,
 	return taken.Snapshot, err
 }
 
+// Start implements volumes.Snapshots.
+func (h *VolumeHosts) Start(ctx context.Context, a auth.Actor, v state.VolumeRef, pause bool,
+	e state.Event) (string, error) {
+	_, err := h.Take(ctx, a, v, pause, e)
+	return "", err
+}
+
 // StallDeletions has AwaitFinal return without a final snapshot, as if that took long.
 func (h *VolumeHosts) StallDeletions() {
 	h.mu.Lock()

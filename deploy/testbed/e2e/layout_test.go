@@ -245,7 +245,8 @@ func fillForLayout(k *testbed.Kiosc, b *browser) []string {
 		"/containers/delete/" + last, "/containers/history/" + last, "/containers/picture/" + last,
 		"/kioscadmin/data-mounts/update/reference-genomes", "/containers/versions/" + running,
 		"/containers/publish/" + running, "/containers/published/" + project, "/containers/detail/" + version,
-		"/containers/share/" + version, "/containers/withdraw/" + version}
+		"/containers/share/" + version, "/containers/withdraw/" + version, "/operations/detail/" + version,
+		"/operations/project/" + project + "?all=true"}
 	for _, page := range []string{"/project/", "/project/update/", "/project/delete/", "/project/members/",
 		"/project/members/transfer/", "/project/invites/create/", "/containers/", "/containers/create/",
 		"/containers/registries/", "/containertemplates/project/", "/files/", "/timeline/",

@@ -37,7 +37,7 @@ func TestSoakVolumePages_FromAnOutageToErasure(t *testing.T) {
 	c.shell("d1", name, "echo saved >notes")
 	ana.visit(page)
 	ana.do(chromedp.Click(`[formaction*="/snapshot/"]`))
-	ana.shows("The snapshot was taken.")
+	ana.shows("succeeded")
 	c.shell("d1", name, "echo unsaved >>notes; sync")
 	require.Contains(t, c.FailingCLI("volume", "export", "Demo", name, "-"), "only its user")
 

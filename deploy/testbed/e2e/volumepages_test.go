@@ -92,7 +92,7 @@ func TestVolumePages_ImportRestoreAndDownload(t *testing.T) {
 	page := b.href(`a[href$="/course"]`)
 	b.visit(page)
 	b.do(chromedp.Click(`[formaction*="/snapshot/"]`))
-	b.shows("The snapshot was taken.")
+	b.shows("succeeded")
 
 	upload := func(file string) {
 		b.visit(b.href(`a[href*="/import/"]`))

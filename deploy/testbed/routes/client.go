@@ -183,7 +183,7 @@ func (s *Site) must(got Response) Response {
 // Accepts reports whether a response is the expected one for the route's valid request.
 func (r Route) Accepts(got Response) bool {
 	if r.Refusal != "" {
-		return got.Status < http.StatusInternalServerError && strings.Contains(got.String(), r.Refusal)
+		return got.Status < http.StatusInternalServerError && regexp.MustCompile(r.Refusal).MatchString(got.String())
 	}
 	return got.OK()
 }

@@ -66,8 +66,6 @@ var restFixtures = map[string]struct{ request, key string }{
 	"imageUpload": {`POST /containers/api/images/upload/{project} {"name":"app","blobs":[` + imageBlob + `]}`, ""},
 	"image":       {`POST /containers/api/images/{project} {"name":"{unique}","config":"{imageConfig}"}`, "name"},
 
-	"operation": {"POST /volumes/api/move/{project}/{volume} {}", "id"}, // stays queued without a second host
-
 	"node":              {"GET " + adminAPI + "nodes/retrieve/simulated", "id"},
 	"mount":             {"PUT " + adminAPI + `data-mounts/set/{unique} {"source":"/srv/data"}`, "name"},
 	"grant":             {"POST " + adminAPI + `data-mounts/give/{mount} {"project":"{project}"}`, ""},

@@ -21,7 +21,7 @@ type Sample struct {
 	as        Caller
 	unsafeGET bool
 
-	// Refusal is part of the expected response, if the test site lacks something that the route needs.
+	// Refusal matches part of the expected response, if the test site lacks something that the route needs.
 	Refusal string
 	// Level is the feature level that the request needs, if release 0.9.0 does not have it.
 	Level state.FeatureLevel
@@ -215,7 +215,7 @@ var samples = []Sample{
 	{routes: `POST /volumes/export/`, fields: "snapshot=&conflict="},
 	{routes: `POST /volumes/(api/)?import/`, fields: "replace=true", Refusal: "too old", Level: 6},
 	{routes: `POST /volumes/(api/)?(snapshot|restore)/`, Refusal: "napshot"},
-	{routes: `POST /volumes/snapshot/`, fields: "pause="},
+	{routes: `POST /volumes/snapshot/`, fields: "pause=", Refusal: `napshot|\?operation=`}, // which fails later
 	{routes: `POST /volumes/restore/`, fields: "snapshot="},
 	{routes: `POST /volumes/move/`, fields: "host="},
 	{routes: `^(POST|DELETE) /volumes/(api/)?(move|delete|snapshot)/`, Level: 6},
@@ -228,8 +228,13 @@ var samples = []Sample{
 	{routes: `/volumes/api/erase/`, fields: "erase=true"},
 
 	// Operations
-	{routes: `/operations/.*\{operation`, Level: 6, FollowUp: true, Unreleased: true},
+	{routes: `/operations/.*\{operation`, fields: ":operation={version}", Level: 6, FollowUp: true,
+		Unreleased: true}, // a version has the ID of its operation
+	{routes: `POST /operations/`, Refusal: "already finished"},
 	{routes: `/operations/api/list`, fields: "?kind=transfer"},
+	{routes: `POST /operations/cancel/`, form: "/operations/detail/{version}"},
+	{routes: `GET .*(/operations/project/|overview/operations)`, fields: "?all=true"},
+	{routes: `GET .*/volumes/detail/`, fields: "?operation="},
 	{routes: `/operations/api/detail/`, fields: "?wait=0"},
 
 	// Notifications

@@ -73,23 +73,49 @@ func requestFor(in input) operation.Request[input] {
 // a success, its description names the snapshot.
 func (c *Controller) Take(ctx context.Context, a auth.Actor, v state.VolumeRef, pause bool,
 	e state.Event) (state.Snapshot, error) {
-	r := requestFor(input{Volume: v, Reason: state.SnapshotManual, Pause: pause, User: a.User.ID})
-	r.Actor, r.Event = a, &e
+	r := manualRequest(a, v, pause, e)
 	if !c.cfg.Operations.Recorded() {
 		return c.takeThroughLeader(ctx, r)
 	}
 	return c.request(ctx, r)
 }
 
-// request starts an operation within the user's rate limit, and waits for it.
+// Start is Take without the wait, and returns the ID of the operation. Below feature level 7, this manager must follow
+// the leader's progress, so it waits and returns no ID.
+func (c *Controller) Start(ctx context.Context, a auth.Actor, v state.VolumeRef, pause bool,
+	e state.Event) (id string, err error) {
+	if c.cfg.Operations.Recorded() {
+		return c.start(ctx, manualRequest(a, v, pause, e))
+	}
+	_, err = c.Take(ctx, a, v, pause, e)
+	return "", err
+}
+
+func manualRequest(a auth.Actor, v state.VolumeRef, pause bool, e state.Event) operation.Request[input] {
+	r := requestFor(input{Volume: v, Reason: state.SnapshotManual, Pause: pause, User: a.User.ID})
+	r.Actor, r.Event = a, &e
+	return r
+}
+
+// request is start, and waits for the snapshot.
 func (c *Controller) request(ctx context.Context, r operation.Request[input]) (state.Snapshot, error) {
-	if _, _, err := c.sourceOf(r.Input.Volume); err != nil {
+	id, err := c.start(ctx, r)
+	if err != nil {
 		return state.Snapshot{}, err
+	}
+	return c.operations.Wait(ctx, id, nil)
+}
+
+// start starts an operation within the user's rate limit.
+func (c *Controller) start(ctx context.Context, r operation.Request[input]) (id string, err error) {
+	if _, _, err := c.sourceOf(r.Input.Volume); err != nil {
+		return "", err
 	}
 	if err := c.checkRate(ctx, r.Input); err != nil {
-		return state.Snapshot{}, err
+		return "", err
 	}
-	return c.operations.Do(ctx, r, nil)
+	op, _, err := c.operations.Start(ctx, r)
+	return op.ID, err
 }
 
 // checkRate replays the user's earlier operations, so that all managers apply the same limit.

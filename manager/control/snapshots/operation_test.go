@@ -16,6 +16,7 @@ import (
 	"kiosc/cluster/fault"
 	"kiosc/cluster/state"
 	"kiosc/cluster/transfer"
+	"kiosc/manager/auth"
 	"kiosc/manager/control/operation"
 	"kiosc/manager/managertest"
 	"kiosc/manager/service"
@@ -127,6 +128,22 @@ func TestTake_HasOneEventForEachOutcome(t *testing.T) {
 		require.Equal(t, "take the snapshot "+s.ID[:state.ShortSnapshotID]+" of the volume {volume}",
 			events[2].Description)
 	})
+}
+
+func TestStart_ReturnsWhileTheSnapshotIsTaken(t *testing.T) {
+	f := newFixtureAt(t, state.Level7)
+	_, v := f.app("data")
+	f.junkRepository(v)
+	began, resume := f.hold()
+	id, err := f.Start(t.Context(), auth.Operator(), v, false, state.Event{ID: "event", Name: "volume_snapshot"})
+	require.NoError(t, err)
+	<-began
+	require.Equal(t, id, f.active()[0].ID)
+	resume()
+	s, err := f.Operations.Wait(t.Context(), id, nil)
+	require.NoError(t, err)
+	require.Equal(t, state.OperationSucceeded, s.Outcome)
+	require.Len(t, f.ids(v), 1)
 }
 
 func TestTake_JoinsOnlyTheSameUser(t *testing.T) {

@@ -17,8 +17,15 @@ var choreOperations = []operation{
 			_, err := c.Service.Operations.List(c.ctx, a, operations.Filter{Project: c.place.id})
 			return err
 		},
-		only: members, // the others may have personal volumes here
-		rest: []string{"GET /operations/api/list?project={project}"},
+		only:  members, // the others may have personal volumes here
+		rest:  []string{"GET /operations/api/list?project={project}"},
+		pages: []string{"GET /operations/project/{project}", "GET /follow/operations/project/{project}"},
+	},
+	{
+		name:  "list all operations",
+		right: auth.Administer,
+		in:    once,
+		pages: []string{"GET /kioscadmin/overview/operations", "GET /follow/kioscadmin/overview/operations"},
 	},
 	{
 		name:  "see an operation",
@@ -28,7 +35,8 @@ var choreOperations = []operation{
 			_, err := c.Service.Operations.Get(c.ctx, a, c.id("chore"))
 			return err
 		},
-		rest: []string{"GET /operations/api/detail/{chore}"},
+		rest:  []string{"GET /operations/api/detail/{chore}"},
+		pages: []string{"GET /operations/detail/{chore}", "GET /follow/operations/detail/{chore}"},
 	},
 	{
 		name:  "cancel an operation",
@@ -38,7 +46,8 @@ var choreOperations = []operation{
 			_, err := c.Service.Operations.Cancel(c.ctx, a, c.id("chore"))
 			return err
 		},
-		rest: []string{"POST /operations/api/cancel/{chore}"},
+		rest:  []string{"POST /operations/api/cancel/{chore}"},
+		pages: []string{"POST /operations/cancel/{chore}"},
 	},
 }
 

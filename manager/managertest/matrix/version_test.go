@@ -3,14 +3,26 @@ package matrix_test
 import (
 	"time"
 
+	"github.com/stretchr/testify/require"
+
 	"kiosc/cluster/state"
 	"kiosc/manager/auth"
+	"kiosc/manager/managertest"
+	"kiosc/manager/service/operations"
 	"kiosc/manager/service/sharing"
 	"kiosc/manager/service/versions"
 )
 
 // removeVersions withdraws the versions of an app, and deletes it.
 func (c *cell) removeVersions(app string) {
+	publishing, err := c.Service.Operations.List(c.ctx, auth.Operator(),
+		operations.Filter{Container: app, Kind: "publish"})
+	require.NoError(c.T, err)
+	for _, o := range publishing { // the form does not wait
+		o, err := c.Service.Operations.Wait(c.ctx, auth.Operator(), o.ID, managertest.Patience)
+		require.NoError(c.T, err)
+		require.False(c.T, o.Active())
+	}
 	var ids []string
 	c.View(func(tx *state.Tx) error {
 		ids = tx.VersionIDsOf(app)

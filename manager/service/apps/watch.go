@@ -11,6 +11,8 @@ type Subject struct {
 	Project, Container string
 	// Log adds the container's log, and Blocked the blocked destinations of the project.
 	Log, Blocked bool
+	// Operations adds the operations on any object.
+	Operations bool
 }
 
 // PageWatch signals the changes that may affect one page. A signal carries no data, so it needs no authorization: the
@@ -52,6 +54,9 @@ func (w *PageWatch) Follow(a auth.Actor) error {
 func (w *PageWatch) topics(tx *state.Tx, a auth.Actor) ([]string, error) {
 	topics := []string{state.TopicSite, state.TopicReachability, state.TopicUser(a.User.ID),
 		state.TopicAccount(a.User.ID)}
+	if w.subject.Operations {
+		topics = append(topics, state.TopicOperations, state.TopicRotation)
+	}
 	w.SiteWide = false
 	project := w.subject.Project
 	if id := w.subject.Container; id != "" {

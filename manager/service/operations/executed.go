@@ -114,7 +114,8 @@ func (r *reader) mayCancel(in *standing, s *operation.Status) error {
 		return auth.ErrScope
 	case r.requested(s):
 		// A personal volume stays visible in a project that keeps its user out.
-		if err := r.check(project, auth.ViewProject); errors.Is(err, auth.ErrBlocked) || errors.Is(err, auth.ErrAddress) {
+		err := r.check(project, auth.ViewProject)
+		if errors.Is(err, auth.ErrBlocked) || errors.Is(err, auth.ErrAddress) {
 			return err
 		}
 		return nil

@@ -91,7 +91,8 @@ func (s *Service) List(ctx context.Context, a auth.Actor, f Filter) ([]Operation
 	}
 	kinds := append(s.cfg.Executor.Kinds(), KindDeployment, KindRotation, KindTransfer)
 	if slices.Sort(kinds); f.Kind != "" && !slices.Contains(kinds, f.Kind) {
-		return nil, fault.Field("kind", msg.New("The kind is unknown. Use one of these: %s.", strings.Join(kinds, ", ")))
+		return nil, fault.Field("kind",
+			msg.New("The kind is unknown. Use one of these: %s.", strings.Join(kinds, ", ")))
 	}
 	list, err := s.executed(ctx, a, f)
 	if err != nil {

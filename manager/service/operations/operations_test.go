@@ -143,7 +143,8 @@ func TestOperations_AreVisibleWithTheirSubject(t *testing.T) {
 	_, err = s.ops.List(t.Context(), visitor, operations.Filter{})
 	require.ErrorIs(t, err, state.ErrNoOperation)
 
-	s.Do(&state.ProjectChanged{ID: s.Project, Access: &state.ProjectAccess{Restricted: true, AllowList: []string{"10.0.0.1"}}})
+	restricted := state.ProjectAccess{Restricted: true, AllowList: []string{"10.0.0.1"}}
+	s.Do(&state.ProjectChanged{ID: s.Project, Access: &restricted})
 	require.Equal(t, members[:2], s.viewers(onApp))
 	require.True(t, s.sees(s.as("guest").From("10.0.0.1"), shared))
 	s.Do(&state.ProjectChanged{ID: s.Project, Access: &state.ProjectAccess{Blocked: true}})
@@ -201,7 +202,8 @@ func TestOperations_FollowAMovedContainerAndOutliveADeletedOne(t *testing.T) {
 	moved, deleted, other := s.Container("Moved"), s.Container("Deleted"), s.project("outsider")
 	first := s.start("owner", managertest.OnContainer(s.Project, moved))
 	second := s.start("owner", managertest.OnContainer(s.Project, deleted))
-	s.Do(&state.ContainerMoved{Container: moved, From: s.Project, To: other, Arrival: state.Event{ID: uuid.NewString()}})
+	arrival := state.Event{ID: uuid.NewString()}
+	s.Do(&state.ContainerMoved{Container: moved, From: s.Project, To: other, Arrival: arrival})
 	require.Equal(t, []string{"root", "outsider"}, s.viewers(first))
 	require.Equal(t, []string{first}, s.ids(s.as("root"), operations.Filter{Project: other}))
 	require.Equal(t, []string{second}, s.ids(s.as("root"), operations.Filter{Project: s.Project}))

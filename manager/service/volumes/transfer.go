@@ -29,7 +29,6 @@ type Transfer struct {
 	From, To    string
 	Done, Total int64
 	Started     time.Time
-	CanCancel   bool
 	// Yields means that the transfer is automatic and queued, so a user's request replaces it.
 	Yields bool
 }
@@ -42,16 +41,15 @@ func (r *reader) transfer(t *state.VolumeTransfer) *Transfer {
 		return nil
 	}
 	out := &Transfer{
-		ID:        t.ID,
-		Kind:      t.Kind,
-		Outcome:   client.OutcomePending,
-		From:      r.nodes[t.From].Name,
-		To:        r.nodes[t.To].Name,
-		Done:      t.Done,
-		Total:     t.Total,
-		Started:   t.RequestedAt,
-		CanCancel: t.Active() && t.Phase != state.TransferReplacing,
-		Yields:    t.Yields(),
+		ID:      t.ID,
+		Kind:    t.Kind,
+		Outcome: client.OutcomePending,
+		From:    r.nodes[t.From].Name,
+		To:      r.nodes[t.To].Name,
+		Done:    t.Done,
+		Total:   t.Total,
+		Started: t.RequestedAt,
+		Yields:  t.Yields(),
 	}
 	switch {
 	case t.Phase == state.TransferDone:
@@ -269,24 +267,42 @@ func (s *Service) CancelTransfer(ctx context.Context, a auth.Actor, ref state.Vo
 
 // Snapshot takes a snapshot and waits for it. The snapshot continues if ctx ends.
 func (s *Service) Snapshot(ctx context.Context, a auth.Actor, ref state.VolumeRef, pause bool) (Snapshot, error) {
+	var taken state.Snapshot
+	err := s.requestSnapshot(a, ref, func(v state.VolumeRef, e state.Event) (err error) {
+		taken, err = s.cfg.Snapshots.Take(ctx, a, v, pause, e)
+		return err
+	})
+	return Snapshot{Snapshot: taken}, err
+}
+
+// StartSnapshot is Snapshot without the wait, and returns the ID of the operation. During an upgrade, it may wait
+// nevertheless, and then returns no ID.
+func (s *Service) StartSnapshot(ctx context.Context, a auth.Actor, ref state.VolumeRef,
+	pause bool) (operation string, err error) {
+	err = s.requestSnapshot(a, ref, func(v state.VolumeRef, e state.Event) (err error) {
+		operation, err = s.cfg.Snapshots.Start(ctx, a, v, pause, e)
+		return err
+	})
+	return operation, err
+}
+
+func (s *Service) requestSnapshot(a auth.Actor, ref state.VolumeRef,
+	request func(state.VolumeRef, state.Event) error) error {
 	v, err := s.find(a, ref, (*access).snapshot)
 	if err != nil {
-		return Snapshot{}, err
+		return err
 	}
 	if err := cmp.Or(s.checkLevel(), checkReadable(&v)); err != nil {
-		return Snapshot{}, err
+		return err
 	}
-	var taken state.Snapshot
 	off := s.cfg.Snapshots.OffOn(v.Host.ID)
 	if off == nil {
-		e := event(a, &v, "volume_snapshot", "take a snapshot of the volume {volume}")
-		taken, err = s.cfg.Snapshots.Take(ctx, a, v.VolumeRef, pause, e)
+		err = request(v.VolumeRef, event(a, &v, "volume_snapshot", "take a snapshot of the volume {volume}"))
 	}
 	if off != nil || fault.CodeOf(err) == fault.Conflict {
-		why := msg.OfError(cmp.Or(off, err))
-		return Snapshot{}, fault.New(fault.Conflict, msg.New("No snapshot was taken. %s", why))
+		return fault.New(fault.Conflict, msg.New("No snapshot was taken. %s", msg.OfError(cmp.Or(off, err))))
 	}
-	return Snapshot{Snapshot: taken}, hostError(v.Host.Name, err)
+	return hostError(v.Host.Name, err)
 }
 
 // checkReadable refuses a volume whose current files cannot be read.

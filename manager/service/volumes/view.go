@@ -357,9 +357,7 @@ func (s *Service) authorize(a auth.Actor, ref state.VolumeRef, allowed action) (
 		if !in.sees(v.Owner.ID) || in.deleted && !v.known() {
 			return errNoVolume
 		}
-		if v.Can = in.permissions(&v); v.Transfer != nil {
-			v.Transfer.CanCancel = v.Transfer.CanCancel && in.cancel(&v) == nil
-		}
+		v.Can = in.permissions(&v)
 		v.Member = in.can(auth.ViewContainer)
 		for _, n := range r.nodes {
 			if v.Can.Move && n.ID != v.Host.ID && n.Health != state.Down && n.Availability != state.Draining {

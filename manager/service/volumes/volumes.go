@@ -32,6 +32,8 @@ type Snapshots interface {
 	KeepDeleted() time.Duration
 	// Take adds e to the timeline, with the outcome.
 	Take(ctx context.Context, a auth.Actor, v state.VolumeRef, pause bool, e state.Event) (state.Snapshot, error)
+	// Start is Take without the wait. It returns the ID of an operation, or none if the snapshot is complete.
+	Start(ctx context.Context, a auth.Actor, v state.VolumeRef, pause bool, e state.Event) (string, error)
 	Restore(ctx context.Context, s state.Snapshot, node string, into transfer.Volume,
 		progress func(transfer.Progress)) error
 	Erase(ctx context.Context, v state.VolumeRef) error
@@ -110,6 +112,10 @@ func (noHosts) AwaitFinal(context.Context, state.VolumeRef)      {}
 
 func (noHosts) Take(context.Context, auth.Actor, state.VolumeRef, bool, state.Event) (state.Snapshot, error) {
 	return state.Snapshot{}, errNoSnapshots
+}
+
+func (noHosts) Start(context.Context, auth.Actor, state.VolumeRef, bool, state.Event) (string, error) {
+	return "", errNoSnapshots
 }
 
 func (noHosts) Restore(context.Context, state.Snapshot, string, transfer.Volume, func(transfer.Progress)) error {

@@ -15,7 +15,6 @@ import { startNotices } from "./notice";
 import { checkAppOrigin, evictWorkers } from "./origin";
 import { startPhoto } from "./photo";
 import { startPreview } from "./preview";
-import { startPublish } from "./publish";
 import { startQuiet } from "./quiet";
 import { startSearch } from "./search";
 import { startSelection } from "./selection";
@@ -83,8 +82,12 @@ document.addEventListener("keydown", (e) => {
 const spec = document.querySelector<HTMLTextAreaElement>("textarea[name=environment]")?.form;
 if (spec) startSpec(spec);
 
-const publishing = document.querySelector<HTMLFormElement>("form[data-publish]");
-if (publishing) startPublish(publishing);
+// Otherwise the form could publish another revision than the one that appears selected.
+const revision = document.querySelector<HTMLFormElement>("form[data-revision]");
+revision?.addEventListener("change", () => {
+  document.querySelector("form.publish button")?.setAttribute("disabled", "");
+  revision.requestSubmit();
+});
 
 const egress = document.querySelector<HTMLFormElement>("form[data-egress]");
 if (egress) startEgress(egress);

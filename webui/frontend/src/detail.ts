@@ -1,6 +1,7 @@
 // The app page: state, buttons and log as they change.
 
 import { showBlocked } from "./egress";
+import { showOperations } from "./list";
 import { LogBox } from "./log";
 import { sayEnded } from "./notice";
 import { apply, live, setText, showProgress, type LiveState } from "./state";
@@ -14,6 +15,7 @@ export function startDetail(root: HTMLElement): void {
 
   let failure = live(root, "failure")?.innerHTML;
   let blocked: string | undefined;
+  let operations: string | undefined;
   const show = (s: LiveState) => {
     apply(live(root, "header") ?? root, s);
     const why = live(root, "failure");
@@ -23,6 +25,11 @@ export function startDetail(root: HTMLElement): void {
     }
     const list = live(root, "blocked");
     if (list && blocked !== (s.blocked ?? "")) showBlocked(list, blocked = s.blocked ?? "");
+    const active = live(root, "operations");
+    if (active && operations !== (s.operations ?? "")) {
+      const finished = showOperations(active, operations = s.operations ?? "");
+      if (finished && !sent && root.querySelector("[data-reload]")) location.reload(); // the tab shows the outcome
+    }
     document.title = document.title.replace(/^(.*)\([^()]*\) – /, `$1(${s.state_shown}) – `);
     for (const field of root.querySelectorAll<HTMLElement>("[data-field]")) {
       const value = s[field.dataset.field as keyof LiveState];

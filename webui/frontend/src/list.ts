@@ -19,7 +19,8 @@ export function startList(root: HTMLElement): void {
 function show(change: Change): void {
   for (const [name, html] of Object.entries(change.parts)) {
     const part = document.querySelector(`[data-part="${name}"]`);
-    if (part && part.innerHTML !== html) replacePart(part, html);
+    if (part && name === "operations") showOperations(part, html);
+    else if (part && part.innerHTML !== html) replacePart(part, html);
   }
   const list = document.querySelector("[data-rows]");
   if (!list || !change.order.length) { // a page with nothing to show is another one
@@ -27,11 +28,23 @@ function show(change: Change): void {
     else document.dispatchEvent(new Event(changed));
     return;
   }
+  showRows(list, change.order, change.rows);
+}
+
+/** showOperations updates a part's operations in place, and reports whether one has disappeared. */
+export function showOperations(part: Element, html: string): boolean {
+  const made = [...parse(`<div>${html}</div>`).querySelectorAll<HTMLElement>("[data-row]")];
+  const rows = Object.fromEntries(made.map((row) => [row.dataset.row ?? "", row.outerHTML]));
+  return showRows(part, Object.keys(rows), rows);
+}
+
+/** showRows updates and orders the rows of a list, and reports whether it has removed one. */
+function showRows(list: Element, order: string[], changes: Record<string, string>): boolean {
   const focused = document.activeElement as HTMLElement | null;
   const rows = new Map([...list.querySelectorAll<HTMLElement>("[data-row]")].map((row) => [row.dataset.row ?? "", row]));
   let before: Element | null = null;
-  for (const key of change.order) {
-    const html = change.rows[key];
+  for (const key of order) {
+    const html = changes[key];
     let row = rows.get(key);
     rows.delete(key);
     if (html) row = update(row, parse(html));
@@ -43,6 +56,7 @@ function show(change: Change): void {
   for (const gone of rows.values()) gone.remove();
   if (focused !== document.activeElement && focused?.isConnected) focused.focus();
   document.dispatchEvent(new Event(changed));
+  return rows.size > 0;
 }
 
 /** replacePart replaces the content of a part, and keeps the focus on the button for the same action. */

@@ -26,6 +26,8 @@ export interface LiveState {
   primary?: string;
   // The HTML of the blocked destinations, if there are any.
   blocked?: string;
+  // The HTML of the active operations, if there are any.
+  operations?: string;
 }
 
 /** live finds a part of the page that changes. */
