@@ -267,7 +267,7 @@ func TestDecision_RebuiltDirectory(t *testing.T) {
 	s.slapd.Delete(all[5].dn)
 	done := s.bind(client.BindInput{All: true})
 	require.Len(t, done, 3)
-	require.Contains(t, done[2].Error.String(), "no entry for u5@ACME")
+	require.Contains(t, done[2].Error, "no entry for u5@ACME")
 	for i, m := range all[:5] {
 		s.requireOwns(m, fmt.Sprintf("u%d@ACME", i))
 	}
