@@ -189,7 +189,12 @@ func New(ctx context.Context, cfg Config) (_ *Manager, err error) {
 // assemble puts together what works on the state.
 func (m *Manager) assemble() error {
 	cfg := m.cfg
-	m.operations = operation.New(operation.Config{Node: m.node, Call: m.peers.Call, Logger: cfg.Logger})
+	m.operations = operation.New(operation.Config{
+		Node:    m.node,
+		Call:    m.peers.Call,
+		CatchUp: func(ctx context.Context) error { return m.hub.CatchUp(ctx) }, // the hub is created later
+		Logger:  cfg.Logger,
+	})
 	m.content = contentstore.New(contentstore.Config{
 		Node:       m.node,
 		Keys:       m.own.Keys,

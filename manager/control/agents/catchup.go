@@ -9,7 +9,7 @@ import (
 	"kiosc/cluster/fault"
 )
 
-// catchUpTimeout bounds catchUp.
+// catchUpTimeout bounds CatchUp.
 const catchUpTimeout = 5 * time.Second
 
 // The methods that managers call at each other.
@@ -41,9 +41,9 @@ func (h *Hub) Call(ctx context.Context, method string, body []byte) ([]byte, err
 	return json.Marshal(h.store.AppliedIndex())
 }
 
-// catchUp returns once this manager knows all that the leader knew at the time of the call. Unlike consensus.Node.Sync
-// it writes nothing, so that agents may cause it again and again.
-func (h *Hub) catchUp(ctx context.Context) error {
+// CatchUp returns once this manager knows all that the leader knew at the time of the call. Unlike consensus.Node.Sync
+// it writes nothing, so agents and readers can cause it repeatedly.
+func (h *Hub) CatchUp(ctx context.Context) error {
 	if h.node.Leading() {
 		return nil
 	}

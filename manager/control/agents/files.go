@@ -63,7 +63,7 @@ func (s *session) fileFor(ctx context.Context, head wire.FileHeader) (state.File
 	if !errors.Is(err, errNotFor) {
 		return f, err
 	}
-	if err := s.hub.catchUp(ctx); err != nil {
+	if err := s.hub.CatchUp(ctx); err != nil {
 		return f, err
 	}
 	return s.lookUpFile(head)

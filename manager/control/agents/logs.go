@@ -64,7 +64,7 @@ func (s *session) serve(streams *sync.WaitGroup, room chan struct{}, stream *wir
 func (s *session) receiveLogs(ctx context.Context, stream *wire.Stream, head wire.LogsHeader) error {
 	at, here, err := s.logCursor(head)
 	if err == nil && !here { // or this manager doesn't know it yet
-		if err = s.hub.catchUp(ctx); err == nil {
+		if err = s.hub.CatchUp(ctx); err == nil {
 			at, here, err = s.logCursor(head)
 		}
 	}

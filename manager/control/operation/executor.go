@@ -31,8 +31,10 @@ var errAbandoned = fault.New(fault.Unavailable, "The manager that ran the operat
 type Config struct {
 	Node *consensus.Node
 	// Call reaches another manager's Serve. It may be nil if there are none.
-	Call   func(ctx context.Context, manager, method string, in, out any) error
-	Logger *slog.Logger
+	Call func(ctx context.Context, manager, method string, in, out any) error
+	// CatchUp waits until this manager has the leader's state, without a commit. It may be nil if Call is.
+	CatchUp func(context.Context) error
+	Logger  *slog.Logger
 }
 
 // Executor runs one manager's share of the operations, and reports on all. It is safe for concurrent use.

@@ -294,6 +294,25 @@ func TestLead_FinishesWhatAnAbsentManagerCannot(t *testing.T) {
 	require.ErrorIs(t, err, state.ErrOperationCanceled)
 }
 
+func TestReading_CommitsNothing(t *testing.T) {
+	t.Parallel()
+	f := newFixture(t, state.Level7)
+	h := operation.Register(f.Operations, gated(nil))
+	op, _, err := h.Start(t.Context(), request{Manager: "absent"})
+	require.NoError(t, err)
+	index := f.Applied()
+
+	_, err = f.Operations.Get(t.Context(), uuid.NewString())
+	require.ErrorIs(t, err, state.ErrNoOperation)
+	s, err := f.Operations.Get(t.Context(), op.ID)
+	require.NoError(t, err)
+	require.True(t, s.Progress.Queued)
+	list, err := f.Operations.List(t.Context(), false)
+	require.NoError(t, err)
+	require.Len(t, list, 1)
+	require.Equal(t, index, f.Applied())
+}
+
 func TestRunHere_IsListedAndCancelableWithoutAWrite(t *testing.T) {
 	t.Parallel()
 	f := newFixture(t, state.Level7)

@@ -111,9 +111,12 @@ func (e *Executor) merge(live report, all bool) ([]Status, error) {
 // catchUp is called if no manager runs an operation that is active or unknown here, because it may just have finished
 // or been requested. Without a leader, this manager's state is the best that is known.
 func (e *Executor) catchUp(ctx context.Context) {
+	if e.cfg.CatchUp == nil {
+		return
+	}
 	ctx, cancel := context.WithTimeout(ctx, callTimeout)
 	defer cancel()
-	_ = e.cfg.Node.Sync(ctx)
+	_ = e.cfg.CatchUp(ctx)
 }
 
 // Wait returns an operation once it has finished, whatever the outcome. The operation continues if ctx ends. progress
