@@ -160,6 +160,7 @@ func (c *OperationFinished) Conclude(o *Operation) (*Event, error) {
 		e = c.Event
 	}
 	o.FinishedAt, o.Result, o.Event = c.At, c.Result, nil
+	o.Requester.Address = "" // only authorization needs it, and the record can outlive its retention
 	if e == nil {
 		return nil, nil
 	}

@@ -313,6 +313,22 @@ func TestReading_CommitsNothing(t *testing.T) {
 	require.Equal(t, index, f.Applied())
 }
 
+func TestRecords_DropTheRequestersAddressWithTheOutcome(t *testing.T) {
+	atEachLevel(t, func(t *testing.T, f *fixture) {
+		h := operation.Register(f.Operations, kind{Name: "echo", Run: func(_ context.Context, r *run) (string, error) {
+			return r.Operation.Requester.Address, nil
+		}})
+		op, _, err := h.Start(t.Context(), request{Actor: auth.Operator().From("192.0.2.7")})
+		require.NoError(t, err)
+		whileActive, err := h.Wait(t.Context(), op.ID, nil)
+		require.NoError(t, err)
+		require.Equal(t, "192.0.2.7", whileActive)
+		s, err := f.Operations.Get(t.Context(), op.ID)
+		require.NoError(t, err)
+		require.Empty(t, s.Requester.Address)
+	})
+}
+
 func TestRunHere_IsListedAndCancelableWithoutAWrite(t *testing.T) {
 	t.Parallel()
 	f := newFixture(t, state.Level7)
