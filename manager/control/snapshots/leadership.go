@@ -129,13 +129,21 @@ func (l *leadership) with(ctx context.Context, c claim, f func(context.Context) 
 		if run != nil {
 			return run(f)
 		}
-		select {
-		case <-released:
-		case <-ctx.Done():
-			return ctx.Err()
-		case <-l.ctx.Done():
-			return errNotLeading
+		if err := l.awaitRelease(ctx, released); err != nil {
+			return err
 		}
+	}
+}
+
+// awaitRelease waits for a channel that try has returned.
+func (l *leadership) awaitRelease(ctx context.Context, released <-chan struct{}) error {
+	select {
+	case <-released:
+		return nil
+	case <-ctx.Done():
+		return ctx.Err()
+	case <-l.ctx.Done():
+		return errNotLeading
 	}
 }
 

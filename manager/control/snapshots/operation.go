@@ -111,7 +111,7 @@ func (c *Controller) start(ctx context.Context, r operation.Request[input]) (id 
 	if _, _, err := c.sourceOf(r.Input.Volume); err != nil {
 		return "", err
 	}
-	if err := c.checkRate(ctx, r.Input); err != nil {
+	if err := c.checkRate(r.Input); err != nil {
 		return "", err
 	}
 	op, _, err := c.operations.Start(ctx, r)
@@ -119,11 +119,11 @@ func (c *Controller) start(ctx context.Context, r operation.Request[input]) (id 
 }
 
 // checkRate replays the user's earlier operations, so that all managers apply the same limit.
-func (c *Controller) checkRate(ctx context.Context, in input) error {
+func (c *Controller) checkRate(in input) error {
 	if in.User == "" {
 		return nil
 	}
-	all, err := c.cfg.Operations.List(ctx, true)
+	all, err := c.cfg.Operations.Known(true) // without records, only the leader gets here
 	if err != nil {
 		return err
 	}
@@ -198,15 +198,22 @@ func (l *leadership) takeOnDemand(ctx context.Context, r *snapshotRun) error {
 	if err := l.ensureRecord(ctx, &repository); err != nil {
 		return err
 	}
-	release, err := r.Acquire(ctx, l.onDemand, slotKeys(&repository, source)...)
-	if err != nil {
-		return err
+	for {
+		release, err := r.Acquire(ctx, l.onDemand, slotKeys(&repository, source)...)
+		if err != nil {
+			return err
+		}
+		run, released := l.try(ctx, claim{purpose: forDemand, repository: repository.ID})
+		if run != nil {
+			defer release()
+			return run(func(ctx context.Context) error { return l.take(ctx, r, repository) })
+		}
+		release() // a restore can have the repository for hours, and other volumes need the slot meanwhile
+		r.Report(operation.Progress{Step: "Waiting for other operations to finish", Queued: true})
+		if err := l.awaitRelease(ctx, released); err != nil {
+			return err
+		}
 	}
-	defer release()
-	r.Report(operation.Progress{Step: "Waiting for other operations to finish", Queued: true})
-	return l.with(ctx, claim{purpose: forDemand, repository: repository.ID}, func(ctx context.Context) error {
-		return l.take(ctx, r, repository)
-	})
 }
 
 // awaitHost gives an agent time to connect to a new leader, so that a resumed snapshot does not fail.

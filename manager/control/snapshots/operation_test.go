@@ -193,6 +193,45 @@ func TestTake_LimitsTheActiveRequestsOfAUser(t *testing.T) {
 	})
 }
 
+func TestTake_HoldsNoSlotWhileItsRepositoryIsInUse(t *testing.T) {
+	f := newFixture(t)
+	busy, other := f.Volume("busy"), f.Volume("other")
+	f.junkRepository(busy)
+	f.junkRepository(other)
+	f.behave(uploadJunk)
+	s := f.take(busy)
+	reading, read := make(chan struct{}), make(chan struct{})
+	f.behave(func(ctx context.Context, url string, job transfer.Job) error {
+		if f.jobs.Load() != 2 { // only the restore is slow
+			return uploadJunk(ctx, url, job)
+		}
+		close(reading)
+		select {
+		case <-read:
+		case <-ctx.Done():
+		}
+		return nil
+	})
+	restored := inBackground(func() error {
+		return f.Restore(t.Context(), s, managertest.Host, transfer.Volume{Staging: "s"}, nil)
+	})
+	<-reading
+	queued := f.begin(t.Context(), busy, "ana")
+	f.wait("the snapshot waits for the restore", func() bool {
+		list := f.active()
+		return len(list) == 1 && list[0].Progress.Step == "Waiting for other operations to finish"
+	})
+
+	// The project has one slot.
+	ctx, cancel := context.WithTimeout(t.Context(), managertest.Patience)
+	defer cancel()
+	require.NoError(t, f.TakeSafety(ctx, other))
+	close(read)
+	require.NoError(t, <-restored)
+	require.NoError(t, <-queued)
+	require.Len(t, f.ids(busy), 2)
+}
+
 func TestTake_ResumesAndWaitsForItsHost(t *testing.T) {
 	f := newFixture(t)
 	_, v := f.app("data")
