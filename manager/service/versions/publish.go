@@ -12,6 +12,7 @@ import (
 
 	"kiosc/cluster/backoff"
 	"kiosc/cluster/fault"
+	"kiosc/cluster/limiter"
 	"kiosc/cluster/msg"
 	"kiosc/cluster/state"
 	"kiosc/manager/auth"
@@ -25,6 +26,9 @@ const (
 	// connectPatience is how long publishing waits for agents to connect, and recheckEvery how often it checks.
 	connectPatience = 20 * time.Second
 	recheckEvery    = 100 * time.Millisecond
+	// maxPublishing and maxUserPublishing limit the running operations. Further ones are queued.
+	maxPublishing     = 8
+	maxUserPublishing = 4 // as many as a user can read volumes concurrently
 )
 
 // Progress is the current step of publishing, with the number of bytes that it has read.
@@ -42,15 +46,23 @@ type publishInput struct {
 type publishRun = operation.Run[publishInput, string]
 
 func (s *Service) publishKind() operation.Kind[publishInput, string] {
+	slots := limiter.NewFair(maxPublishing, maxUserPublishing)
 	return operation.Kind[publishInput, string]{
 		Name:       "publish",
 		Permission: auth.PublishVersion,
 		Timeout:    6 * time.Hour,
-		MaxActive:  8,
+		MaxPerUser: 24,
 		TooMany:    "Too many versions are being published. Try again in a few minutes.",
 		TooSlow: "Publishing took too long, so nothing was published. Reduce the size of the volumes, or ask an " +
 			"administrator to check the content store.",
-		Run: s.runPublish,
+		Run: func(ctx context.Context, r *publishRun) (string, error) {
+			release, err := r.Acquire(ctx, slots, r.Input.User)
+			if err != nil {
+				return "", err
+			}
+			defer release()
+			return s.runPublish(ctx, r)
+		},
 	}
 }
 

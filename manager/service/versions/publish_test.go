@@ -2,6 +2,7 @@ package versions_test
 
 import (
 	"context"
+	"fmt"
 	"testing"
 	"time"
 
@@ -114,4 +115,25 @@ func TestPublish_AuthorizesAgainBeforeTheCommit(t *testing.T) {
 	require.Equal(t, fault.Forbidden, fault.CodeOf(err))
 	require.Equal(t, before, s.stored())
 	require.Equal(t, []state.EventStatus{state.EventFailed}, s.outcomes())
+}
+
+func TestPublish_OneUserCannotHoldEverySlot(t *testing.T) {
+	s := newSite(t)
+	s.hosts.HoldExports()
+	count := func(queued bool) (n int) {
+		list, _ := s.Site.Node.Operations.List(t.Context(), false)
+		for _, op := range list {
+			if op.Progress.Queued == queued && op.Progress.Step != "" {
+				n++
+			}
+		}
+		return n
+	}
+	for i := range 12 {
+		s.begin("contributor", fmt.Sprint("v", i))
+	}
+	require.Eventually(t, func() bool { return count(false) == 4 && count(true) == 8 }, managertest.Patience,
+		time.Millisecond)
+	s.begin("owner", "other")
+	require.Eventually(t, func() bool { return count(false) == 5 }, managertest.Patience, time.Millisecond)
 }
