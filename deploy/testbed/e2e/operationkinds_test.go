@@ -53,6 +53,9 @@ type heldWork struct {
 	}
 	// request asks for the work. It may wait for the outcome.
 	request func(context.Context, *client.Client) error
+	// joined reports whether a repeated request has reached the operation. It is needed only if that happens after the
+	// response.
+	joined func(*testbed.Manager) bool
 	// effects returns how often the work has taken effect, according to a manager.
 	effects func(*testbed.Manager) int
 }
@@ -166,16 +169,16 @@ func prepareTask(s *operationSite, _ string) heldWork {
 // prepareVerification holds the check of a bundle that nothing else reads. The effect is the report.
 func prepareVerification(s *operationSite, name string) heldWork {
 	key := oci.Key(s.upload("verified " + name))
-	var id atomic.Value
 	return heldWork{
 		hold: s.gate.NewHold(func(r *http.Request) bool { return accesses(r, http.MethodHead, key) }),
 		request: func(ctx context.Context, c *client.Client) error {
-			started, err := c.VerifyStore(ctx, client.StoreVerifyInput{})
-			id.CompareAndSwap(nil, started.ID)
+			_, err := c.VerifyStore(ctx, client.StoreVerifyInput{})
 			return err
 		},
 		effects: func(m *testbed.Manager) int {
-			report, err := apiOf(m).StoreJob(s.Context(), id.Load().(string))
+			all, err := apiOf(m).Operations(s.Context(), client.OperationFilter{All: true, Kind: "store-verify"})
+			require.NoError(s, err)
+			report, err := apiOf(m).StoreJob(s.Context(), all[0].ID)
 			require.NoError(s, err)
 			require.Empty(s, report.Problems)
 			return once(report.Finished != nil && report.Error == "")
@@ -225,6 +228,11 @@ func prepareInstall(s *operationSite, name string) heldWork {
 		hold: installHold{s},
 		request: func(ctx context.Context, c *client.Client) error {
 			return c.ContainerAction(ctx, apps[started.Add(1)-1], client.ActionStart)
+		},
+		joined: func(m *testbed.Manager) bool {
+			second, err := apiOf(m).Container(s.Context(), apps[1])
+			require.NoError(s, err)
+			return second.Step != nil && strings.Contains(*second.Step, "Waiting for another instance")
 		},
 		effects: func(m *testbed.Manager) (n int) {
 			for _, app := range apps[:started.Load()] {

@@ -50,6 +50,7 @@ func TestOperations_SurviveFaults(t *testing.T) {
 		{"repeat", (*faultRound).repeat, client.OperationSucceeded},
 		{"kill-requester", (*faultRound).killRequester, client.OperationSucceeded},
 		{"kill-leader", (*faultRound).killLeader, client.OperationSucceeded},
+		{"kill-and-cancel", (*faultRound).killLeaderAndCancel, client.OperationCanceled},
 	} {
 		for _, group := range groups {
 			began := time.Now()
@@ -83,8 +84,13 @@ func startOperationSite(t *testing.T) *operationSite {
 			fmt.Sprintf("KIOSC_TASK_SCHEDULE=%s=off;%s=off;%s=off", contentstore.CollectTask, contentstore.VerifyTask,
 				versioncheck.TaskName)),
 	})
-	s := &operationSite{Cluster: c, gate: gate, id: c.Status().ClusterID, project: c.Project()}
-	s.apps = make(map[string]string)
+	s := &operationSite{
+		Cluster: c,
+		gate:    gate,
+		id:      c.Status().ClusterID,
+		project: c.Project(),
+		apps:    make(map[string]string),
+	}
 	s.awaitStore()
 	return s
 }
@@ -291,12 +297,28 @@ func (r *faultRound) killLeader() {
 	r.requireRunning()
 }
 
-// cancel requires that the work stops although it is not released.
+// killLeaderAndCancel cancels as soon as there is another leader, which may not have resumed the work yet.
+func (r *faultRound) killLeaderAndCancel() {
+	r.leader.Kill()
+	for _, w := range r.work {
+		r.Wait(moment, "the next leader accepts the cancellation of "+w.kind, func() bool {
+			_, err := apiOf(r.bystander).CancelOperation(r.Context(), w.id)
+			return err == nil
+		})
+	}
+	r.awaitStopped()
+}
+
 func (r *faultRound) cancel() {
 	for _, w := range r.work {
 		_, err := apiOf(r.bystander).CancelOperation(r.Context(), w.id)
 		require.NoError(r, err, w.kind)
 	}
+	r.awaitStopped()
+}
+
+// awaitStopped requires that the work stops although it is not released.
+func (r *faultRound) awaitStopped() {
 	for _, w := range r.work {
 		r.Wait(moment, w.kind+" stops", func() bool { return r.finished(w) && !w.hold.Held() })
 	}
@@ -316,7 +338,7 @@ func (r *faultRound) repeat() {
 		}
 		// A request that waits for the outcome gives no other sign of having joined than its entry in the Raft log.
 		r.Wait(moment, "the repeated "+w.kind+" request arrives", func() bool {
-			return len(response) > 0 || r.index() > before
+			return (len(response) > 0 || r.index() > before) && (w.joined == nil || w.joined(r.leader))
 		})
 		w.responses = append(w.responses, response)
 	}
@@ -372,7 +394,7 @@ func (r *faultRound) verify(outcome client.OperationState) {
 				first = &o
 			}
 			require.Equal(r, *first, o, where)
-			r.WaitWhile(moment, func() string { // an app starts after its installation, and a manager finds a moved store
+			r.WaitWhile(moment, func() string { // some follow the outcome, such as the start after an installation
 				if got := w.effects(m); got != effects {
 					return fmt.Sprintf("%s has %d effects instead of %d", where, got, effects)
 				}

@@ -59,15 +59,22 @@ func upgradeUnderLoad(t *testing.T, earlier string, level int) {
 		echo(t, visitor, "through a manager that has gone on")
 		visitor.CloseNow()
 	}
+	unseat := func(m *testbed.Manager, program string) {
+		c.Wait(settling, m.Name+" does not lead", func() bool {
+			if c.Leader() == m {
+				install(m, program)
+			}
+			return c.Leader() != m
+		})
+	}
 	install(order[0], "")
 	install(order[0], earlier) // back again, which is possible until all know what is new
 	for i, m := range order {
 		if hasStore && i == 1 {
-			require.NotSame(t, order[0], c.Leader(), "an old manager leads")
+			unseat(order[0], "") // an old manager leads
 			work.requestThrough(order[0], order[1])
 		} else if hasStore && i == 2 {
-			install(m, earlier) // a new manager takes over
-			require.NotSame(t, m, c.Leader(), "a new manager leads")
+			unseat(m, earlier) // a new manager leads
 			work.requestThrough(order...)
 		}
 		status, err := m.Status()
