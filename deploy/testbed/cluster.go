@@ -395,8 +395,9 @@ func (c *Cluster) AllContainers() map[string]map[string][]string {
 		}
 		all[id][agent] = append(all[id][agent], docker)
 	}
+	// An installation has both labels too, but its node is empty.
 	list := []string{"ps", "-a", "--no-trunc", "--filter", "label=kiosc.container", "--filter", "label=kiosc.node",
-		"--format", `{{.Label "kiosc.container"}} {{.Label "kiosc.node"}} {{.ID}}`}
+		"--format", `{{if .Label "kiosc.node"}}{{.Label "kiosc.container"}} {{.Label "kiosc.node"}} {{.ID}}{{end}}`}
 	if c.options.Shared {
 		words := docker(c.TB, list...)
 		for s := c.Status(); len(words) > 0; words = words[3:] {
