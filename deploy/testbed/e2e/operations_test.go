@@ -281,6 +281,9 @@ func (r *faultRound) abandon() {
 func (r *faultRound) disconnect() {
 	r.hangUp()
 	r.abandon()
+	// A manager notices a disconnect only when writing the progress fails, so give it a few of those writes.
+	_, err := apiOf(r.requester).Operation(r.Context(), r.work[0].id, 3*time.Second)
+	require.NoError(r, err)
 	r.requireRunning()
 }
 
