@@ -80,7 +80,7 @@ type PublishInput struct {
 	Name string `json:"name"`
 	// Revision defaults to the current one.
 	Revision uint64 `json:"revision,omitempty"`
-	// Progress requests one PublishEvent per line. Closing that response cancels publishing.
+	// Progress requests one PublishEvent per line. Publishing continues if that response is closed.
 	Progress bool `json:"progress,omitempty"`
 }
 
