@@ -167,7 +167,9 @@ func (c *compactor) trim(ctx context.Context) error {
 	// A follower rejects a request whose previous entry it has deleted. After a round trip, the leader knows that this
 	// node has those entries, and does not send them again.
 	if first < keep {
-		if err := c.node.Sync(ctx); err != nil {
+		if err := c.node.Sync(ctx); errors.Is(err, ErrNoLeader) || err != nil && c.node.Leader() == "" {
+			return nil // no failure of compaction: the log does not grow meanwhile, and the next round trims it
+		} else if err != nil {
 			return fmt.Errorf("contacting the leader before trimming the Raft log: %w", err)
 		}
 	}

@@ -134,6 +134,25 @@ func TestCompactor_LaggingFollowerCatchesUp(t *testing.T) {
 	require.Equal(t, []string{"a", "b", "c"}, uploads(t, follower.Node))
 }
 
+func TestCompactor_PostponesTrimmingWithoutALeader(t *testing.T) {
+	t.Parallel()
+	on, all := clusterWith(t, (*consensus.Config).ManualCompaction)
+	leader := leading(t, all)
+	follower := all[slices.IndexFunc(all, func(m *member) bool { return m != leader })]
+	prepareUploads(t, leader.Node)
+	upload(t, leader.Node, "a", 12)
+	require.NoError(t, follower.Sync(t.Context()))
+	on.isolate(follower.name, false)
+	require.Eventually(t, func() bool { return follower.Leader() == "" }, patience, 10*time.Millisecond)
+	require.NoError(t, follower.CompactNow(t.Context()))
+	require.EqualValues(t, 1, kept(t, follower.Node).First)
+
+	on.isolate(follower.name, true)
+	require.Eventually(t, func() bool {
+		return follower.CompactNow(t.Context()) == nil && kept(t, follower.Node).First > 1
+	}, patience, 10*time.Millisecond)
+}
+
 func TestCompactor_SnapshotsAreProportionalAndDoNotRepeat(t *testing.T) {
 	t.Parallel()
 	n := manual(t, t.TempDir())
