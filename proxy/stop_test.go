@@ -164,17 +164,19 @@ func TestStop_AnswersWhatIsUnderWay(t *testing.T) {
 	}
 	active.send(get(base + "/wait"))
 	<-s.entered
-	answered := func(c *conn, path string) {
+	closes := func(c *conn, path string) bool {
 		t.Helper()
 		c.send(get(path))
 		got, body := c.response("GET")
 		require.Equal(t, "fiber "+path, body)
-		require.True(t, got.Close)
+		return got.Close
 	}
 	s.stop()
-	answered(again, "/last")
+	for ctx := within(t); !closes(again, "/last"); { // the server notices the stop asynchronously
+		require.NoError(t, ctx.Err(), "the server keeps connections open")
+	}
 	idle.closed()
-	answered(fresh, "/first") // as from afar, or from a busy machine
+	require.True(t, closes(fresh, "/first")) // as from afar, or from a busy machine
 	s.refused()
 	require.False(t, s.ended())
 	s.release <- struct{}{}
