@@ -315,8 +315,8 @@ func (tx *Tx) DataOf(project string, s *spec.Spec) (data []DataMount, err error)
 	return data, f.Err()
 }
 
-// whole says why a folder of a data mount can't be had by itself; empty if it can. In the moment of a start, a
-// folder that apps can exchange could lead anywhere on a Docker host; what is on an NFS server nobody looks at before.
+// whole returns why a folder of a data mount cannot be mounted separately, or "". If apps can replace the folder, it
+// could lead anywhere on the Docker host at start time. Folders on an NFS server cannot be checked in advance.
 func whole(m *DataMount, folder string, all []DataMount) msg.Text {
 	if folder == "" {
 		return ""

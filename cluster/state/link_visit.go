@@ -186,8 +186,8 @@ func (tx *Tx) VisitsByLink(id string, at time.Time) (bool, error) {
 	return slices.ContainsFunc(visits, func(v LinkVisit) bool { return v.User() == id && v.ExpiresAt.After(at) }), err
 }
 
-// VisitorOf is for whom an own instance of a container is: a user, or someone who has come by a link and has an id and
-// a name only. It is the zero User for neither.
+// VisitorOf returns the user of a per-user instance. A link visitor has only an ID and a name. If there is neither, it
+// returns the zero User.
 func (tx *Tx) VisitorOf(c *Instance) (User, error) {
 	if !isLinkVisitor(c.Visitor) {
 		u, _, err := tx.User(c.Visitor)

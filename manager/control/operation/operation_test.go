@@ -419,3 +419,41 @@ func TestRestore_AbandonsActiveOperations(t *testing.T) {
 	require.ErrorContains(t, err, "restored from a backup")
 	require.Equal(t, []state.EventStatus{state.EventFailed}, f.statuses())
 }
+
+func TestActor_KeepsTheLimitsOfTheRequest(t *testing.T) {
+	atEachLevel(t, func(t *testing.T, f *fixture) {
+		actors := make(chan auth.Actor, 1)
+		h := operation.Register(f.Operations, kind{Name: "actor", Run: func(_ context.Context, r *run) (string, error) {
+			a, err := r.Actor()
+			actors <- a
+			return "", err
+		}})
+		want := auth.Actor{User: f.User("ada", false), API: true, Scope: state.ScopeRead, Project: "p"}.From("192.0.2.1")
+		_, err := h.Do(t.Context(), request{Actor: want}, nil)
+		require.NoError(t, err)
+		got := <-actors
+		require.Equal(t, want.User.ID, got.User.ID)
+		got.User = want.User
+		require.Equal(t, want, got)
+	})
+}
+
+func TestEvent_HasTheRequestersCurrentName(t *testing.T) {
+	t.Parallel()
+	f := newFixture(t, state.Level7)
+	h := operation.Register(f.Operations, kind{Name: "empty", Run: func(context.Context, *run) (string, error) {
+		return "", nil
+	}})
+	requester, e := auth.Actor{User: f.User("current", false)}, event()
+	requester.User.Name, e.User = "former", "former"
+	_, err := h.Do(t.Context(), request{Actor: requester, Event: e}, nil)
+	require.NoError(t, err)
+	var users []string
+	f.View(func(tx *state.Tx) error {
+		return tx.EventsFrom(0, func(e *state.Event) bool {
+			users = append(users, e.User)
+			return true
+		})
+	})
+	require.Equal(t, []string{"current"}, users)
+}
