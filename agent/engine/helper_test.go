@@ -47,8 +47,10 @@ func init() {
 
 func testHelpers(t *testing.T) {
 	t.Parallel()
+	// A sweep covers the whole cluster, so in the shared one it would remove the volumes and helpers of other tests.
 	cfg := config(randomHex(4), "")
-	cfg.StateDir = t.TempDir()
+	cfg.ClusterID, cfg.StateDir = randomHex(8), t.TempDir()
+	t.Cleanup(func() { require.NoError(t, removeCluster(context.Background(), cfg.ClusterID)) })
 	e, err := engine.Open(t.Context(), cfg)
 	require.NoError(t, err)
 	t.Cleanup(func() { e.Close() })
@@ -115,7 +117,7 @@ func testHelpers(t *testing.T) {
 	require.NoError(t, err)
 	defer dir.Close()
 	hidden := config(randomHex(4), "")
-	hidden.StateDir = fmt.Sprint("/proc/self/fd/", dir.Fd())
+	hidden.ClusterID, hidden.StateDir = cfg.ClusterID, fmt.Sprint("/proc/self/fd/", dir.Fd())
 	contained, err := engine.Open(ctx, hidden)
 	require.NoError(t, err)
 	defer contained.Close()

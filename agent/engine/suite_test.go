@@ -135,7 +135,16 @@ func prepare(ctx context.Context) error {
 }
 
 func cleanUp(ctx context.Context) error {
-	ours := filters.NewArgs(filters.Arg("label", "kiosc.cluster="+clusterID))
+	if err := removeCluster(ctx, clusterID); err != nil {
+		return err
+	}
+	_, err := docker.ImageRemove(ctx, appImage, image.RemoveOptions{Force: true})
+	return err
+}
+
+// removeCluster removes the Docker containers, networks and volumes of a cluster.
+func removeCluster(ctx context.Context, id string) error {
+	ours := filters.NewArgs(filters.Arg("label", "kiosc.cluster="+id))
 	containers, err := docker.ContainerList(ctx, container.ListOptions{All: true, Filters: ours})
 	if err != nil {
 		return err
@@ -163,8 +172,7 @@ func cleanUp(ctx context.Context) error {
 			return err
 		}
 	}
-	_, err = docker.ImageRemove(ctx, appImage, image.RemoveOptions{Force: true})
-	return err
+	return nil
 }
 
 func randomHex(n int) string {
