@@ -403,7 +403,11 @@ func TestRecords_ExpireAndAreLimited(t *testing.T) {
 	require.Empty(t, list)
 	add(1, time.Now())
 	require.Equal(t, 1, stored())
-	add(state.MaxOperations, time.Now())
+	// Each request reads all active operations, so few are active at a time.
+	const batch = 20
+	for range state.MaxOperations / batch {
+		add(batch, time.Now())
+	}
 	require.Equal(t, state.MaxOperations, stored())
 }
 
