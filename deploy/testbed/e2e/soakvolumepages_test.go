@@ -36,7 +36,7 @@ func TestSoakVolumePages_FromAnOutageToErasure(t *testing.T) {
 	name := filepath.Base(page)
 	c.shell("d1", name, "echo saved >notes")
 	ana.visit(page)
-	ana.do(chromedp.Click(`[formaction*="/snapshot/"]`))
+	ana.press(`[formaction*="/snapshot/"]`)
 	ana.shows("succeeded")
 	c.shell("d1", name, "echo unsaved >>notes; sync")
 	require.Contains(t, c.FailingCLI("volume", "export", "Demo", name, "-"), "only its user")

@@ -37,10 +37,23 @@ func (b *browser) shows(text string) {
 	b.until("the page shows "+text, `document.body.innerText.includes(`+strconv.Quote(text)+`)`)
 }
 
+// press clicks a button of a page that updates itself. chromedp.Click takes several round trips, between which an
+// update can move or replace the button, so this finds and clicks it in one.
+func (b *browser) press(button string) {
+	b.Helper()
+	b.until("the page has the button "+button, `(() => {
+		const button = document.querySelector(`+strconv.Quote(button)+`);
+		if (!button?.checkVisibility() || button.disabled) return false;
+		button.click();
+		return true;
+	})()`)
+}
+
 // confirm clicks a button and accepts its question.
 func (b *browser) confirm(button string) {
 	b.Helper()
-	b.do(chromedp.Click(button), chromedp.Click("dialog.ask .btn-danger"))
+	b.press(button)
+	b.do(chromedp.Click("dialog.ask .btn-danger"))
 }
 
 // download clicks a button, and returns the file that the browser saves.
@@ -53,7 +66,7 @@ func (b *browser) download(button, name string) (content []byte) {
 		DownloadPath:     dir,
 	})
 	require.NoError(b, err)
-	b.do(chromedp.Click(button))
+	b.press(button)
 	require.Eventually(b, func() bool {
 		content, err = os.ReadFile(filepath.Join(dir, name))
 		return err == nil
@@ -91,7 +104,7 @@ func TestVolumePages_ImportRestoreAndDownload(t *testing.T) {
 	b.visit("/volumes/project/" + k.Project())
 	page := b.href(`a[href$="/course"]`)
 	b.visit(page)
-	b.do(chromedp.Click(`[formaction*="/snapshot/"]`))
+	b.press(`[formaction*="/snapshot/"]`)
 	b.shows("succeeded")
 
 	upload := func(file string) {
