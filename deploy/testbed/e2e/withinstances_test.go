@@ -311,6 +311,7 @@ func visitorsFailOver(t *testing.T, c *cluster) {
 			password: strings.TrimSpace(c.CLI("user", "add", name))}
 		c.CLI("member", "add", "Demo", name, "guest")
 	}
+	term := c.Status().Term
 	ctx, end := context.WithCancel(t.Context())
 	var there sync.WaitGroup
 	defer there.Wait()
@@ -335,8 +336,17 @@ func visitorsFailOver(t *testing.T, c *cluster) {
 		})
 	}
 	each(time.Time{})
-	const dies = "d2"
-	require.Greater(t, len(strings.Fields(c.Machines.Docker(dies, "ps", "-q"))), 10, "they are spread")
+	hosts, running := []string{"d1", "d2", "d3"}, make(map[string]int)
+	for _, host := range hosts {
+		running[host] = len(strings.Fields(c.Machines.Docker(host, "ps", "-q")))
+	}
+	byLoad := func(a, b string) int { return running[a] - running[b] }
+	// The load can cause an election. A new leader places the waiting starts on the hosts that reconnect first.
+	if c.Status().Term == term {
+		require.Greater(t, running[slices.MinFunc(hosts, byLoad)], 10, "they are spread: %v", running)
+	}
+	dies := slices.MaxFunc(hosts, byLoad)
+	require.Greater(t, running[dies], 10, "many visitors lose their instance: %v", running)
 
 	leader := c.Leader()
 	killed := time.Now()
