@@ -4,6 +4,7 @@ import (
 	"slices"
 	"time"
 
+	"kiosc/cluster/environment"
 	"kiosc/cluster/msg"
 	"kiosc/cluster/spec"
 	"kiosc/cluster/state"
@@ -17,6 +18,8 @@ type BuiltIn struct {
 	Summary msg.Text
 	// Runtime is the short name of a template with which code can be deployed.
 	Runtime string
+	// Framework is set if the runtime has a built variant; see WithEnvironment.
+	Framework environment.Framework
 }
 
 const (

@@ -4,6 +4,7 @@ import (
 	"encoding/json"
 	"strings"
 
+	"kiosc/cluster/environment"
 	"kiosc/cluster/msg"
 	"kiosc/cluster/spec"
 )
@@ -24,7 +25,7 @@ func builtInRuntimes() []BuiltIn {
 				Repository:  spec.StaticRepository,
 				Tag:         spec.OwnImageTag,
 				Port:        8080,
-				Environment: environment(),
+				Environment: variables(),
 				BundlePath:  codePath,
 				Detect: "70: index.html\n70: _site/index.html\n70: _book/index.html\n" +
 					`60: *.html /name="generator" content="(quarto|pandoc)/` + "\n" +
@@ -35,7 +36,7 @@ func builtInRuntimes() []BuiltIn {
 			Repository:  "rocker/shiny",
 			Tag:         "4.4.2",
 			Port:        3838,
-			Environment: environment(RenvEnvironment),
+			Environment: variables(RenvEnvironment),
 			// Shiny loads global.R and the folder R only if it is given a directory.
 			Command: `Rscript -e 'app <- Sys.getenv("MAIN_FILE")' ` +
 				`-e 'if (grepl("^(app|server|ui)[.]r$", tolower(basename(app)))) app <- dirname(app)' ` +
@@ -53,7 +54,7 @@ func builtInRuntimes() []BuiltIn {
 			Repository:     "python",
 			Tag:            pythonTag,
 			Port:           8000,
-			Environment:    environment(pythonEnvironment),
+			Environment:    variables(pythonEnvironment),
 			Command:        python(`-m shiny run --host 0.0.0.0 --port 8000 "$MAIN_FILE"`),
 			Init:           true,
 			BundlePath:     codePath,
@@ -68,7 +69,7 @@ func builtInRuntimes() []BuiltIn {
 			Tag:        pythonTag,
 			Port:       8501,
 			// Without a browser address, Streamlit asks an internet service for the external IP address.
-			Environment: environment(pythonEnvironment, `"STREAMLIT_BROWSER_GATHER_USAGE_STATS":"false"`,
+			Environment: variables(pythonEnvironment, `"STREAMLIT_BROWSER_GATHER_USAGE_STATS":"false"`,
 				`"STREAMLIT_BROWSER_SERVER_ADDRESS":"localhost"`, `"STREAMLIT_SERVER_ADDRESS":"0.0.0.0"`,
 				`"STREAMLIT_SERVER_FILE_WATCHER_TYPE":"none"`, `"STREAMLIT_SERVER_HEADLESS":"true"`),
 			Command:        python(`-m streamlit run --server.port 8501 "$MAIN_FILE"`),
@@ -87,7 +88,7 @@ func builtInRuntimes() []BuiltIn {
 			Tag:        pythonTag,
 			Port:       8050,
 			// HOST is for apps that call run() when they are imported.
-			Environment: environment(pythonEnvironment, `"DASH_REQUESTS_PATHNAME_PREFIX":"__KIOSC_BASE_URL__"`,
+			Environment: variables(pythonEnvironment, `"DASH_REQUESTS_PATHNAME_PREFIX":"__KIOSC_BASE_URL__"`,
 				`"HOST":"0.0.0.0"`),
 			Command:        python(`-c "` + runDash + `"`),
 			Init:           true,
@@ -142,17 +143,25 @@ func python(arguments string) string {
 		`exec python3 -m http.server "$CONTAINER_PORT"; fi; exec python3 ` + arguments + `'`
 }
 
-// environment joins members of a JSON object. It adds the main file, whose name needs no quoting in a variable.
-func environment(members ...string) []byte {
+// variables joins members of a JSON object. It adds the main file, whose name needs no quoting in a variable.
+func variables(members ...string) []byte {
 	members = append(members, `"MAIN_FILE":"`+spec.MainFilePlaceholder+`"`)
-	var variables map[string]string
-	_ = json.Unmarshal([]byte("{"+strings.Join(members, ",")+"}"), &variables) // they are constants
-	sorted, _ := json.Marshal(variables)                                       // as in a stored environment
+	var byName map[string]string
+	_ = json.Unmarshal([]byte("{"+strings.Join(members, ",")+"}"), &byName) // they are constants
+	sorted, _ := json.Marshal(byName)                                       // as in a stored environment
 	return sorted
 }
 
 func runtime(name, id string, summary msg.Text, s spec.Spec) BuiltIn {
 	b := builtIn(id, summary, s)
-	b.Runtime = name
+	b.Runtime, b.Framework = name, frameworks[name]
 	return b
+}
+
+var frameworks = map[string]environment.Framework{
+	"shiny":        {"r:shiny"},
+	"shiny-python": {"python:shiny"},
+	"streamlit":    {"python:streamlit"},
+	"dash":         {"python:dash", "python:waitress"},
+	"jupyter":      {"python:jupyterlab"},
 }

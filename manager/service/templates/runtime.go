@@ -8,6 +8,7 @@ import (
 	"unicode"
 
 	"kiosc/cluster/bundle"
+	"kiosc/cluster/environment"
 	"kiosc/cluster/state"
 	"kiosc/manager/auth"
 	"kiosc/manager/service/apps"
@@ -21,6 +22,8 @@ type Runtime struct {
 	Scope bundle.Scope
 	// Replaces are the templates that it stands in for, the built-in one first.
 	Replaces []state.Template
+	// Framework is set only for a built-in template that has a built variant. A copy keeps its image settings.
+	Framework environment.Framework
 }
 
 // Runtimes lists the runtimes of a project: its own, the site's, then the built-in ones. An empty project stands for
@@ -29,7 +32,8 @@ type Runtime struct {
 func (s *Service) Runtimes(a auth.Actor, project string) (list []Runtime, err error) {
 	for _, b := range apps.BuiltIns() {
 		if b.IsRuntime() {
-			list = append(list, Runtime{TemplateView: s.builtInView(a, b), Name: b.Runtime, Scope: bundle.BuiltInScope})
+			list = append(list, Runtime{TemplateView: s.builtInView(a, b), Name: b.Runtime, Scope: bundle.BuiltInScope,
+				Framework: b.Framework})
 		}
 	}
 	err = s.store.View(func(tx *state.Tx) error {
