@@ -112,7 +112,7 @@ screenshots: build e2e-needs ## capture every page (light, dark, desktop, phone)
 	go test -vet=off -tags e2e -count 1 ./deploy/testbed/e2e -run TestPagesFitAndCanBeRead \
 		-pictures $(CURDIR)/e2e-artifacts/pages
 
-e2e-needs: ## install the prerequisites of make e2e: packages, two Docker Engines and an image
+e2e-needs: ## install the prerequisites of make e2e: packages, two Docker Engines and two images
 	GOGC=400 $(NEED_LOCKED) docker chromium=chromium chromium-headless-shell=chromium-headless-shell \
 		firefox-esr=firefox-esr \
 		/usr/share/fonts/truetype/dejavu=fonts-dejavu-core caddy=caddy nginx=nginx haproxy=haproxy slapd=slapd \
@@ -121,6 +121,7 @@ e2e-needs: ## install the prerequisites of make e2e: packages, two Docker Engine
 		/etc/ssl/certs/ca-certificates.crt=ca-certificates
 	$(APT_LOCK) deploy/testbed/need-engine
 	deploy/testbed/need-apps
+	deploy/testbed/need-base
 
 lint: webui/frontend/node_modules/.package-lock.json .ci/lint/node_modules/.package-lock.json ## run static checks
 	@! gofmt -l . | grep -v /node_modules/ >&2 || { echo 'Run gofmt on these files.' >&2; exit 1; }

@@ -239,6 +239,9 @@ func (c *Cluster) on(n *Node, env, args []string) func() *exec.Cmd {
 		if !c.options.Shared {
 			cmd = c.Machines.Command(n.Name, append([]string{n.program}, args...)...)
 		}
+		if c.options.Shared && n.program == c.binary { // other machines have no route out
+			cmd.Env = append(cmd.Env, noBuilds)
+		}
 		cmd.Env = append(cmd.Env, env...)
 		if c.options.Hardware {
 			cmd.Env = append(cmd.Env, hardwareEnv+"="+n.hardware())

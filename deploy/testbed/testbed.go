@@ -29,6 +29,10 @@ import (
 // Password is the admin's.
 const Password = "testbed-password"
 
+// noBuilds keeps a site that has this machine's network away from the public package repositories. To build
+// environments, a test adds the settings of a mirror.Server.
+const noBuilds = "KIOSC_CONDA_URL=off"
+
 // compile is a build with the flags of make build that matter to packages, so that none is compiled twice. Build tags
 // matter, too. Without what debuggers need, linking takes half as long.
 func compile(output, program string, flags ...string) *exec.Cmd {
@@ -122,8 +126,8 @@ func start(t testing.TB, env []string, args ...string) *Kiosc {
 func (k *Kiosc) Run() {
 	k.Helper()
 	cmd := exec.Command(k.Binary, append(k.args, "--listen", k.Addr, "--data-dir", k.Dir, "--log-level", "debug")...)
-	cmd.Env = append(append(os.Environ(), "KIOSC_ADMIN_PASSWORD="+Password, "KIOSC_DOCKER_ACTION_MIN_DELAY=0"),
-		k.env...)
+	cmd.Env = append(append(os.Environ(), "KIOSC_ADMIN_PASSWORD="+Password, "KIOSC_DOCKER_ACTION_MIN_DELAY=0",
+		noBuilds), k.env...)
 	k.process.start(cmd)
 	k.process.waitFor(k.Ready)
 }
