@@ -77,7 +77,7 @@ type Config struct {
 	Browser string
 	// Limits are what the site allows each app.
 	Limits dispatch.Limits
-	// Install has the package mirrors and the time limit of installations.
+	// Install has the package mirrors, the proxy and the time limit of installations.
 	Install install.Settings
 	// MetricsListen is where Prometheus reads, host:port; empty for nowhere.
 	MetricsListen string

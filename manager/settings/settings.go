@@ -239,7 +239,7 @@ func (v *Values) Given() (list []slog.Attr) {
 		case s.Value.secret:
 			list = append(list, slog.String(s.Variable, "(secret)"))
 		default:
-			list = append(list, slog.String(s.Variable, s.Value.String()))
+			list = append(list, slog.String(s.Variable, withoutLogin(s.Value.String())))
 		}
 	}
 	return list

@@ -317,7 +317,28 @@ func (v *Values) table() []Section {
 			{"KIOSC_CRAN_URL", "cran-url", Site,
 				pasted(parsed(&m.Install.CRAN, "url", "", install.ParseMirror), notation.URL).
 					like("https://mirror.example.org/cran").titled("CRAN mirror"),
-				"URL of the CRAN mirror that replaces the repositories in renv.lock."},
+				"URL of the CRAN mirror from which deployed apps install their packages."},
+			{"KIOSC_BIOCONDUCTOR_URL", "bioconductor-url", Site,
+				pasted(parsed(&m.Install.Bioconductor, "url", "", install.ParseMirror), notation.URL).
+					like("https://mirror.example.org/bioconductor").titled("Bioconductor mirror"),
+				"URL of the Bioconductor mirror, which has the directory `packages`."},
+			{"KIOSC_CONDA_URL", "conda-url", Site,
+				pasted(parsed(&m.Install.Conda, "text", install.CondaAuto, install.ParseConda), notation.URL).
+					like("https://mirror.example.org/conda").titled("Conda mirror"),
+				"URL of the Conda mirror, which has a directory for each channel, such as `conda-forge`. `auto` uses " +
+					"conda.anaconda.org, unless the site has a mirror for the app's language and no proxy. With " +
+					"`off`, new apps run on the images of their runtimes."},
+			{"KIOSC_INSTALL_PROXY", "install-proxy", Site,
+				pasted(parsed(&m.Install.Proxy, "url", "", install.ParseProxy), notation.URL).
+					like("http://proxy.example.org:3128").titled("Proxy for installations"),
+				"URL of the HTTP proxy through which dependencies are downloaded. Apps do not use it."},
+			{"KIOSC_INSTALL_NO_PROXY", "install-no-proxy", Site,
+				list(&m.Install.NoProxy, "host", install.ParseNoProxy).like("git.example.org,*.example.net").
+					titled("Proxy exceptions"),
+				"Hosts and domains that installations reach without the proxy. Mirrors need no entry."},
+			{"KIOSC_INSTALL_CA_FILE", "install-ca-file", Site,
+				parsed(&m.Install.CA, "file", "", readCertificates).like("/etc/kiosc/install-ca.pem"),
+				"PEM file of CAs that installations trust in addition to the usual ones. Only managers need the file."},
 			{"KIOSC_INSTALL_TIMEOUT", "install-timeout", Site,
 				span(&m.Install.Timeout, install.DefaultTimeout, time.Second, day).titled("Installation time limit"),
 				"Time after which an installation of dependencies is stopped."},

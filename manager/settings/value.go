@@ -3,6 +3,7 @@ package settings
 import (
 	"cmp"
 	"crypto/x509"
+	"encoding/pem"
 	"errors"
 	"fmt"
 	"math"
@@ -10,6 +11,7 @@ import (
 	"net/netip"
 	"net/url"
 	"os"
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -95,8 +97,13 @@ func (v *Value) take() error {
 	case v.secret:
 		return fmt.Errorf("%s is not valid: %w", v.source, err)
 	}
-	return fmt.Errorf("%s is %q: %w", v.source, text, err)
+	return fmt.Errorf("%s is %q: %w", v.source, withoutLogin(text), err)
 }
+
+var urlLogin = regexp.MustCompile(`^(\s*\w+://).*@|^[^/\s]*:[^/\s]*@`)
+
+// withoutLogin removes the credentials from a URL, also from an invalid one.
+func withoutLogin(text string) string { return urlLogin.ReplaceAllString(text, "$1") }
 
 // like gives an example for the documentation.
 func (v *Value) like(example string) *Value {
@@ -425,13 +432,29 @@ func authorities(to **x509.CertPool) *Value { return parsed(to, "file", "", Read
 
 // ReadCAs reads the certificates in a PEM file.
 func ReadCAs(file string) (*x509.CertPool, error) {
-	pem, err := textfile.ReadPEM(file)
+	certificates, err := readCertificates(file)
 	if err != nil {
 		return nil, err
 	}
 	pool := x509.NewCertPool()
-	if !pool.AppendCertsFromPEM(pem) {
-		return nil, errors.New("the file has no CA certificates in PEM format")
-	}
+	pool.AppendCertsFromPEM([]byte(certificates))
 	return pool, nil
+}
+
+// readCertificates returns the valid certificates in a PEM file, and nothing else, such as a private key.
+func readCertificates(file string) (string, error) {
+	text, err := textfile.ReadPEM(file)
+	if err != nil {
+		return "", err
+	}
+	var certificates []byte
+	for block, rest := pem.Decode(text); block != nil; block, rest = pem.Decode(rest) {
+		if _, err := x509.ParseCertificate(block.Bytes); err == nil && block.Type == "CERTIFICATE" {
+			certificates = append(certificates, pem.EncodeToMemory(&pem.Block{Type: block.Type, Bytes: block.Bytes})...)
+		}
+	}
+	if len(certificates) == 0 {
+		return "", errors.New("the file has no CA certificates in PEM format")
+	}
+	return string(certificates), nil
 }

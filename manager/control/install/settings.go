@@ -10,6 +10,7 @@ import (
 	"strings"
 	"time"
 
+	"kiosc/cluster/environment"
 	"kiosc/cluster/msg"
 	"kiosc/cluster/spec"
 )
@@ -19,8 +20,15 @@ const DefaultTimeout = time.Hour
 
 // Settings are the site's rules for installations.
 type Settings struct {
-	// PythonIndex and CRAN are the URLs of package mirrors, and can have credentials. Both are optional.
-	PythonIndex, CRAN string
+	// PythonIndex, CRAN and Bioconductor are the URLs of package mirrors, and can have credentials. All are optional.
+	PythonIndex, CRAN, Bioconductor string
+	// Conda is such a URL, CondaAuto or CondaOff. Empty means CondaOff, so that no zero value reaches the internet.
+	Conda string
+	// Proxy is the optional URL of an HTTP proxy, and can have credentials. NoProxy are the hosts that bypass it.
+	Proxy   string
+	NoProxy []string
+	// CA has additional trusted certificates in PEM format.
+	CA string
 	// Timeout is 0 for DefaultTimeout.
 	Timeout time.Duration
 	// The limits of every app, as in wire.Spec.
@@ -48,7 +56,8 @@ func validPort(text string) bool {
 	return text == "" || err == nil && port > 0
 }
 
-// environment returns the variables from which the tools read their mirror.
+// environment returns the variables from which the tools read their mirror. Stored install commands rely on
+// RENV_CONFIG_REPOS_OVERRIDE, which replaces every repository, so newer ones unset it.
 func (s *Settings) environment() (env []string) {
 	if u, err := url.Parse(s.PythonIndex); err == nil && u.Host != "" {
 		env = append(env, "PIP_INDEX_URL="+s.PythonIndex, "UV_DEFAULT_INDEX="+s.PythonIndex)
@@ -59,11 +68,22 @@ func (s *Settings) environment() (env []string) {
 	if cran := strings.TrimRight(s.CRAN, "/"); cran != "" {
 		env = append(env, "CRAN="+cran, "RENV_CONFIG_REPOS_OVERRIDE="+cran)
 	}
+	if bioconductor := strings.TrimRight(s.Bioconductor, "/"); bioconductor != "" {
+		env = append(env, environment.BioconductorVariable+"="+bioconductor)
+	}
+	if conda := s.condaMirror(); conda != "" {
+		env = append(env, environment.CondaVariable+"="+conda)
+	}
 	return env
 }
 
+// mirrorURLs includes empty ones.
+func (s *Settings) mirrorURLs() []string {
+	return []string{s.PythonIndex, s.CRAN, s.Bioconductor, s.condaMirror()}
+}
+
 func (s *Settings) mirrors() (list []*url.URL) {
-	for _, text := range []string{s.PythonIndex, s.CRAN} {
+	for _, text := range s.mirrorURLs() {
 		if u, err := url.Parse(text); err == nil && u.Host != "" {
 			list = append(list, u)
 		}
@@ -80,9 +100,9 @@ func (s *Settings) addresses() (list []string) {
 	return list
 }
 
-// logins returns the credentials in the mirrors' URLs as they were entered: user:password, or a token.
+// logins returns the credentials of the mirrors and the proxy as they were entered: user:password, or a token.
 func (s *Settings) logins() (list []string) {
-	for _, text := range []string{s.PythonIndex, s.CRAN} {
+	for _, text := range append(s.mirrorURLs(), s.Proxy) {
 		_, rest, _ := strings.Cut(text, "://")
 		if end := strings.LastIndexByte(rest, '@'); end > 0 {
 			list = append(list, rest[:end])
@@ -91,7 +111,7 @@ func (s *Settings) logins() (list []string) {
 	return list
 }
 
-// mask hides the mirrors' passwords in the forms that tools print.
+// mask hides the passwords in the forms that tools print.
 func (s *Settings) mask() *strings.Replacer {
 	var secrets, pairs []string
 	for _, login := range s.logins() {
