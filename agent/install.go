@@ -13,6 +13,7 @@ import (
 	"golang.org/x/time/rate"
 
 	"kiosc/agent/engine"
+	_ "kiosc/agent/envbuild" // registers the helper mode that builds environments
 	"kiosc/agent/firewall"
 	"kiosc/cluster/egress"
 	"kiosc/cluster/transfer"

@@ -38,7 +38,7 @@ func Command(mode string, args ...string) []string {
 // Register defines a mode. Call it from an init function in a package that the agent imports: in a helper container
 // for that mode, it calls run and never returns. The mode therefore also works in test binaries.
 func Register(mode string, run func(conn *Conn, args []string) error) {
-	if len(os.Args) < 2 || os.Args[0] != Binary || os.Args[1] != modeFlag+mode {
+	if !selected(mode) {
 		return
 	}
 	conn := connect()
@@ -50,6 +50,24 @@ func Register(mode string, run func(conn *Conn, args []string) error) {
 	}
 	time.Sleep(linger)
 	os.Exit(0)
+}
+
+// RegisterPlain is like Register for a mode that uses no frames: it writes text, and its exit code is its result.
+func RegisterPlain(mode string, run func() error) {
+	if !selected(mode) {
+		return
+	}
+	result := make(chan error)
+	go func() { result <- run() }()
+	if err := <-result; err != nil {
+		fmt.Fprintln(os.Stderr, err)
+		os.Exit(1)
+	}
+	os.Exit(0)
+}
+
+func selected(mode string) bool {
+	return len(os.Args) >= 2 && os.Args[0] == Binary && os.Args[1] == modeFlag+mode
 }
 
 func connect() *Conn {
