@@ -50,7 +50,7 @@ func (a *API) fail(c *fiber.Ctx, err error) error {
 		c.Set(fiber.HeaderRetryAfter, service.RetryAfter)
 	}
 	if len(known.Fields) > 0 {
-		return render(c, status, known.Fields)
+		return render(c, status, withCandidates(err, known.Fields))
 	}
 	return detail(c, status, known.Message.String())
 }

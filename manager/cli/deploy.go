@@ -78,7 +78,9 @@ func newDeploy() *cobra.Command {
 	flags := cmd.Flags()
 	flags.StringVarP(&project, "project", "p", "", "project of the app (required)")
 	flags.StringVar(&d.in.Runtime, "runtime", "", "runtime instead of the detected or current one, such as shiny")
-	flags.BoolVar(&d.in.DryRun, "dry-run", false, "show the changed files and settings, and upload nothing")
+	flags.BoolVar(&d.in.DryRun, "dry-run", false, "show the plan and the changed files and settings, and upload nothing")
+	flags.BoolVar(&d.in.UpdatePackages, "update-packages", false,
+		"install the newest packages that the folder allows, instead of keeping their versions")
 	wait.add(cmd)
 	wait.Duration = defaultDeployWait
 	limit := flags.Lookup("wait")
@@ -100,12 +102,15 @@ func (d *deployment) run(cmd *cobra.Command, wait *waiting) error {
 	if d.source.outerIgnore != "" {
 		d.warn(d.source.outerIgnore + " does not apply, because it is outside the deployed folder.")
 	}
-	preview, raw, err := d.preview(ctx)
+	preview, raw, err := d.chooseAndPreview(cmd)
 	if err != nil {
 		return err
 	}
 	for _, warning := range preview.Warnings {
 		d.warn(warning)
+	}
+	for _, note := range preview.Notes {
+		fmt.Fprintln(d.log, "Note:", plain(note))
 	}
 	var plan client.BundlePlan
 	if err := d.retry(ctx, func() (err error) {
@@ -115,7 +120,7 @@ func (d *deployment) run(cmd *cobra.Command, wait *waiting) error {
 		return err
 	}
 	if d.in.DryRun {
-		return d.print(cmd, raw, plan, func(w io.Writer) { printPreview(w, preview, plan) })
+		return d.print(cmd, raw, &preview, plan, func(w io.Writer) { printPreview(w, preview, plan, d.source.Index) })
 	}
 	if err := d.upload(ctx, preview, plan); err != nil {
 		return fmt.Errorf("%w\nThe app was not changed", err)
@@ -125,6 +130,13 @@ func (d *deployment) run(cmd *cobra.Command, wait *waiting) error {
 	if err != nil {
 		return err
 	}
+	for _, warning := range done.Warnings {
+		if !slices.Contains(preview.Warnings, warning) { // the manager may be another release
+			d.warn(warning)
+			preview.Warnings = append(preview.Warnings, warning)
+		}
+	}
+	done.Warnings = preview.Warnings
 	switch {
 	case done.Number == nil:
 		fmt.Fprintf(d.log, "Nothing has changed. Revision %d is running.\n", *done.Revision)
@@ -137,7 +149,30 @@ func (d *deployment) run(cmd *cobra.Command, wait *waiting) error {
 			return err
 		}
 	}
-	return d.print(cmd, raw, plan, func(w io.Writer) { fmt.Fprintln(w, orEmpty(done.URL)) })
+	return d.print(cmd, raw, &done, plan, func(w io.Writer) { fmt.Fprintln(w, orEmpty(done.URL)) })
+}
+
+// chooseAndPreview asks the user if several apps fit the folder.
+func (d *deployment) chooseAndPreview(cmd *cobra.Command) (client.Deployment, json.RawMessage, error) {
+	ctx := cmd.Context()
+	preview, raw, err := d.preview(ctx)
+	if refused, ok := errors.AsType[*client.Error](err); ok && len(refused.Candidates) > 0 && !d.asJSON && canAsk(cmd) {
+		chosen, ok := askForApp(ctx, cmd.InOrStdin(), d.log, refused)
+		switch {
+		case ctx.Err() != nil:
+			return preview, nil, interrupted(ctx)
+		case !ok:
+			return preview, nil, reworded{refused, "no app was chosen, so nothing was deployed"}
+		}
+		if d.in.Runtime = chosen.Runtime; chosen.MainFile != nil {
+			d.in.Settings.MainFile = client.Set(*chosen.MainFile)
+		}
+		preview, raw, err = d.preview(ctx)
+	}
+	if err == nil {
+		err = d.source.summarize(&preview)
+	}
+	return preview, raw, err
 }
 
 // preview has the manager validate the deployment before anything is uploaded.
@@ -162,8 +197,8 @@ func (d *deployment) upload(ctx context.Context, preview client.Deployment, plan
 	if preview.Changed {
 		verb := map[bool]string{true: "Creating", false: "Updating"}[preview.Created]
 		fmt.Fprintf(d.log, "%s %s%s\n", verb, plain(preview.Title), runtimeNote(preview))
-		if !preview.Created {
-			printSettings(d.log, preview)
+		if printBriefPlan(d.log, preview); !preview.Created {
+			printSettings(d.log, preview, d.source.Index)
 		}
 	}
 	if plan.Exists {
@@ -243,6 +278,9 @@ var deployHints = map[string]string{
 // explainDeployError gives each problem its own line.
 func explainDeployError(err error) error {
 	refused, ok := errors.AsType[*client.Error](err)
+	if ok && strings.HasPrefix(refused.Message, `"update_packages" is not a field`) {
+		return reworded{err, "the manager is too old for --update-packages; ask an administrator to upgrade Kiosc"}
+	}
 	if !ok || len(refused.Fields) == 0 {
 		return err
 	}
@@ -258,11 +296,17 @@ func explainDeployError(err error) error {
 			lines = append(lines, hint)
 		}
 	}
+	if len(refused.Candidates) > 0 {
+		lines = append(lines, "These fit the folder:")
+	}
+	for _, candidate := range refused.Candidates {
+		lines = append(lines, "  "+flagsOf(candidate))
+	}
 	return reworded{err, strings.Join(lines, "\n  ")}
 }
 
-// print writes the result. With --json, that is the manager's response with the changed and the skipped files.
-func (d *deployment) print(cmd *cobra.Command, raw json.RawMessage, plan client.BundlePlan,
+// print writes the result. With --json, that is the manager's response with what only the CLI knows.
+func (d *deployment) print(cmd *cobra.Command, raw json.RawMessage, result *client.Deployment, plan client.BundlePlan,
 	text func(io.Writer)) error {
 	if !d.asJSON {
 		text(cmd.OutOrStdout())
@@ -271,6 +315,11 @@ func (d *deployment) print(cmd *cobra.Command, raw json.RawMessage, plan client.
 	fields := jsonFields(raw)
 	fields["files"], _ = json.Marshal(plan.Changes) // these have only strings
 	fields["skipped"], _ = json.Marshal(d.source.skipped())
+	fields["dependencies"], _ = json.Marshal(result.Dependencies)
+	fields["main_file"], _ = json.Marshal(result.MainFile)
+	fields["warnings"], _ = json.Marshal(append([]string{}, result.Warnings...))
+	fields["notes"], _ = json.Marshal(append([]string{}, result.Notes...))
+	delete(fields, "environment")
 	all, err := json.Marshal(fields)
 	return cmp.Or(err, printJSON(cmd.OutOrStdout(), all))
 }

@@ -100,7 +100,10 @@ func TestDeploy_UploadsOnlyChanges(t *testing.T) {
 	require.NoError(t, os.Remove(filepath.Join(dir, "old.txt")))
 	flags := []string{dir, "--memory-limit", "2g", "-e", "KEY=hunter3"}
 	stdout, _, _ = s.deploy(nil, append(flags, "--dry-run")...)
-	require.Equal(t, "Would update and restart Atlas with the runtime streamlit.\n\nFiles (20 B to upload):\n"+
+	require.Equal(t, "Would update and restart Atlas with the runtime streamlit.\n\nPlan:\n"+
+		"  Runtime:     streamlit (the app's setting)\n  Main file:   app.py (the app's setting)\n"+
+		"  Interpreter: Python 3.12 (from the image)\n  Packages needed by the runtime:\n    streamlit\n"+
+		"\nFiles (20 B to upload):\n"+
 		"  changed  app.py\n  removed  old.txt\n\nSettings:\n  memory_limit: 1 GiB -> 2 GiB\n"+
 		"  environment.KEY: <masked> (new value)\n", stdout)
 	stdout, stderr, code = s.deploy(s.responds, append(flags, "--json")...)

@@ -28,6 +28,8 @@ type codeSource struct {
 	close func() error
 	// outerIgnore is a .kioscignore that does not apply.
 	outerIgnore string
+	// dir is the absolute path of a folder, and empty for a file.
+	dir string
 }
 
 // openSource lists and hashes the files.
@@ -66,7 +68,7 @@ func (s *codeSource) scan(ctx context.Context, file *os.File) error {
 	}
 	if s.name = norm.NFC.String(filepath.Base(path)); info.IsDir() {
 		s.Folder, err = bundle.ScanNamed(cancelableFS{os.DirFS(path).(dirFS), ctx}, s.name)
-		s.outerIgnore = outerIgnoreFile(path)
+		s.dir, s.outerIgnore = path, outerIgnoreFile(path)
 		return err
 	}
 	name, extension := s.name, filepath.Ext(s.name)
@@ -140,7 +142,7 @@ func (s *codeSource) describe(runtimes []client.Runtime) (*client.LocalFolder, e
 	}
 	// Rules that are too expensive match nothing. A specified runtime does not depend on them.
 	best, _ := bundle.Detect(rules, s.Index, head)
-	folder := &client.LocalFolder{Files: s.files, IgnoreChecked: true}
+	folder := &client.LocalFolder{Files: s.files, IgnoreChecked: true, Summarizes: true}
 	for _, rule := range rules {
 		matches, _ := bundle.Detect([]bundle.Runtime{rule}, s.Index, head)
 		for _, m := range matches {

@@ -21,6 +21,8 @@ type Error struct {
 	Message string
 	// Fields holds the validation errors by JSON field name.
 	Fields map[string][]string
+	// Candidates are set if the user must choose among the apps in a deployed folder.
+	Candidates []Candidate
 	// Location is the target of a redirect.
 	Location *url.URL
 	// ManagerVersion is empty if the route does not exist or the caller is not authenticated.
@@ -91,6 +93,7 @@ func parseError(response *http.Response) *Error {
 		var message string
 		var messages []string
 		switch {
+		case field == "candidates" && json.Unmarshal(body[field], &e.Candidates) == nil:
 		case json.Unmarshal(body[field], &message) == nil:
 			lines = append(lines, message)
 		case json.Unmarshal(body[field], &messages) != nil:

@@ -20,6 +20,7 @@ import (
 	"kiosc/cluster/transfer"
 	"kiosc/manager/auth"
 	"kiosc/manager/control/bundlestore"
+	"kiosc/manager/control/install"
 	"kiosc/manager/control/operation"
 	"kiosc/manager/external/oidc"
 	"kiosc/manager/node/health"
@@ -103,6 +104,8 @@ type Config struct {
 	Snapshots    volumes.Snapshots
 	Moved        func(state.Access)
 	Reads        timeline.Reads
+	// Install is that of deploy.Config.
+	Install func() install.Settings
 	// Screenshot is that of apps.Config.
 	Screenshot func(ctx context.Context, of apps.ScreenshotTarget) ([]byte, error)
 
@@ -259,6 +262,7 @@ func New(cfg Config) *Services {
 		Templates: s.Templates,
 		Bundles:   s.Bundles,
 		Store:     cfg.Bundles,
+		Install:   cfg.Install,
 	})
 	s.Data = data.New(data.Config{Node: cfg.Node, Timeline: s.Timeline})
 	s.Volumes = volumes.New(volumes.Config{

@@ -15,12 +15,13 @@ import (
 
 	"kiosc/cluster/bundle"
 	"kiosc/cluster/consensus"
+	"kiosc/cluster/environment/summary"
 	"kiosc/cluster/fault"
-	"kiosc/cluster/msg"
 	"kiosc/cluster/spec"
 	"kiosc/cluster/state"
 	"kiosc/manager/auth"
 	"kiosc/manager/control/bundlestore"
+	"kiosc/manager/control/install"
 	"kiosc/manager/service/apps"
 	"kiosc/manager/service/bundles"
 	"kiosc/manager/service/templates"
@@ -33,6 +34,8 @@ type Config struct {
 	Templates *templates.Service
 	Bundles   *bundles.Service
 	Store     *bundlestore.Store
+	// Install returns the settings that apply now. Without it, the site builds no environments.
+	Install func() install.Settings
 }
 
 // Service is safe for concurrent use.
@@ -58,7 +61,9 @@ type Input struct {
 	Config string
 	// Settings override Config. They are container fields by their REST names, in the notation of JSON or of the form.
 	Settings map[string]json.RawMessage
-	DryRun   bool
+	// UpdatePackages installs the newest packages that the folder allows, instead of keeping their versions.
+	UpdatePackages bool
+	DryRun         bool
 }
 
 // LocalFolder describes code that has not been uploaded.
@@ -68,6 +73,8 @@ type LocalFolder struct {
 	Best, Each []bundle.Match
 	// IgnoreChecked is not set by older CLIs, for which a pattern in a legacy encoding matches nothing.
 	IgnoreChecked bool
+	// Summarizes means that the client derives Result.Dependencies and their warnings from Result.Environment.
+	Summarizes bool
 }
 
 // Result is what a deployment has done, or what a dry run would do.
@@ -77,6 +84,8 @@ type Result struct {
 	Spec      spec.Spec
 	// Runtime is the name. It is empty for settings without one.
 	Runtime string
+	// RuntimeSource and MainFileSource are empty if there is no runtime or main file.
+	RuntimeSource, MainFileSource summary.Choice
 	// Created means that the container is new, and Changed that it has a new revision.
 	Created, Changed bool
 	// Starts means that instances start or restart.
@@ -87,8 +96,10 @@ type Result struct {
 	Number uint64
 	// Base is the ID of the bundle before the deployment, if any.
 	Base        string
-	Differences []apps.Difference
-	Warnings    []msg.Text
+	Differences []Difference
+	// Summary has all warnings. It has no dependencies for Input.Local, but Environment says how to derive them.
+	summary.Summary
+	Environment summary.Settings
 	// LogPosition precedes the log lines of the deployment.
 	LogPosition uint64
 }
@@ -116,6 +127,7 @@ func (s *Service) Deploy(ctx context.Context, a auth.Actor, project string, in I
 		return Result{}, err
 	}
 	r := p.result()
+	r.RuntimeSource, r.MainFileSource = p.runtimeSource(&in), p.mainFileSource()
 	c := p.before
 	switch {
 	case in.DryRun:
@@ -147,7 +159,9 @@ func (p *plan) result() Result {
 		Created:     !p.exists(),
 		Changed:     len(p.Differences) > 0 || p.Input.Template != c.Template,
 		Base:        c.Spec.Bundle,
-		Differences: p.Differences,
+		Differences: p.differences(),
+		Summary:     p.summary,
+		Environment: p.summarySettings(),
 	}
 	needsRestart := func(d apps.Difference) bool {
 		return slices.ContainsFunc(spec.Fields, func(f spec.Field) bool { return f.Name == d.Field && !f.Live })
@@ -157,7 +171,10 @@ func (p *plan) result() Result {
 	if p.runtime != nil {
 		r.Runtime = p.runtime.Name
 	}
-	r.Warnings = p.warnings
+	r.Warnings = slices.Concat(p.warnings, p.summary.Warnings)
+	if missing := p.lockFileWarning(); missing != "" {
+		r.Warnings = append(r.Warnings, missing)
+	}
 	if newMode && c.Status.Active() {
 		r.Warnings = append(r.Warnings, "The app stops during the update, because its instance mode or its use of "+
 			"replicas changes.")

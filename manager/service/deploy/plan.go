@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"kiosc/cluster/consensus"
+	"kiosc/cluster/environment/summary"
 	"kiosc/cluster/fault"
 	"kiosc/cluster/msg"
 	"kiosc/cluster/notation"
@@ -34,7 +35,12 @@ type plan struct {
 	works bool
 	// former is the container's runtime before the deployment. Both can be nil.
 	runtime, former *templates.Runtime
+	updatePackages  bool
+	// obstacle says why the site cannot give the container the built variant. upgradable means that it could.
+	obstacle   msg.Text
+	upgradable bool
 	apps.Preview
+	summary summary.Summary
 }
 
 func (p *plan) exists() bool { return p.before.ID != "" }
@@ -62,6 +68,8 @@ func (s *Service) plan(ctx context.Context, a auth.Actor, project string, in Inp
 		settings:    slices.Concat(file.settings, settingsOf(in.Settings)),
 		runtimeName: cmp.Or(notation.Trim(in.Runtime), notation.Trim(file.runtime)),
 		warnings:    file.warnings,
+
+		updatePackages: in.UpdatePackages,
 	}
 	if err := s.store.View(func(tx *state.Tx) error { return p.find(tx, in) }); err != nil {
 		return nil, err
@@ -98,7 +106,10 @@ func (s *Service) plan(ctx context.Context, a auth.Actor, project string, in Inp
 	if err == nil {
 		p.Preview, err = s.cfg.Apps.Preview(a, project, p.before.ID, definition)
 	}
-	return p, p.locate(err)
+	if err != nil {
+		return nil, p.locate(err)
+	}
+	return p, s.summarize(ctx, p, &in)
 }
 
 // find looks up the container to update.
@@ -163,6 +174,10 @@ func (s *Service) define(ctx context.Context, p *plan) (apps.ContainerInput, err
 		adopt(&in.Spec, p.formerSettings(s.cfg.Apps.NewSpec()), &p.runtime.Spec)
 		in.Template = p.runtime.ID
 	}
+	variants := variantsOf(in.Template)
+	if p.leavesBuilt(&in.Spec, variants) {
+		variants.toImage(&in.Spec)
+	}
 	problems := fault.Fields{}
 	for _, one := range p.settings {
 		if wrong := one.apply(&in.Spec); wrong != "" {
@@ -175,7 +190,10 @@ func (s *Service) define(ctx context.Context, p *plan) (apps.ContainerInput, err
 	in.Title = p.before.Spec.Title // a title selects the container, and never renames it
 	in.Bundle = p.code.index.Blob().Digest
 	p.fitInstances(&in.Spec)
-	return in, s.chooseMainFile(ctx, p, &in.Spec)
+	if err := s.chooseMainFile(ctx, p, &in.Spec); err != nil {
+		return in, err
+	}
+	return in, s.chooseVariant(p, &in.Spec, variants)
 }
 
 // fitInstances adapts the instance settings that the user has not specified. A shared app gets a replica, and with it

@@ -29,6 +29,10 @@ func adopt(s *spec.Spec, former, runtime *spec.Spec) {
 			f.Value.SetJSON(s, func(v any) bool { return json.Unmarshal(raw, v) == nil })
 		}
 	}
+	adoptVariables(s, former, runtime)
+}
+
+func adoptVariables(s *spec.Spec, former, runtime *spec.Spec) {
 	own, changes := variablesOf(s), variablesOf(runtime)
 	inherited, secret := variablesOf(former), s.SecretKeySet()
 	for name, value := range own {
@@ -44,6 +48,9 @@ func adopt(s *spec.Spec, former, runtime *spec.Spec) {
 
 // formerSettings returns what the container has taken from its runtime, as far as that is still known.
 func (p *plan) formerSettings(defaults spec.Spec) *spec.Spec {
+	if v := variantsOf(p.before.Template); v != nil && isBuilt(&p.before.Spec) {
+		return &v.built
+	}
 	if p.former == nil {
 		return &defaults
 	}

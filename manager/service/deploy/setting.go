@@ -22,6 +22,12 @@ const (
 	fieldMainFile    = "main_file"
 	fieldEnvironment = "environment"
 	fieldSecretKeys  = "environment_secret_keys"
+
+	fieldRepository     = "repository"
+	fieldTag            = "tag"
+	fieldEntrypoint     = "entrypoint"
+	fieldLockFile       = "lock_file"
+	fieldInstallCommand = "install_command"
 )
 
 // setting is a value that kiosc.yaml or the caller specifies for a field.
