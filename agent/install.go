@@ -44,8 +44,12 @@ func (a *Agent) install(ctx context.Context, t *transfer.Task,
 	}
 	var bridge string
 	blocked := func() []egress.Destination { return nil }
+	proxy := a.newProxyAccess(ctx, &job)
 	defer func() {
 		a.firewall.mirrors.Delete(bridge)
+		for _, problem := range proxy.close() {
+			fmt.Fprintln(output, problem.String())
+		}
 		for _, destination := range blocked() {
 			if r.ExitCode != 0 {
 				fmt.Fprintln(output, destination.LogLine().String())
@@ -53,14 +57,15 @@ func (a *Agent) install(ctx context.Context, t *transfer.Task,
 		}
 	}()
 	return a.engine.Install(ctx, engine.Installation{
-		Job:    job,
-		Image:  a.wantedImage(job.Image),
-		Lock:   lock,
-		DNS:    a.firewall.dnsFor(job.Egress.Restricted),
-		Output: pacedWriter{ctx, output, rate.NewLimiter(installOutputRate, installOutputRate)},
+		Job:     job,
+		Image:   a.wantedImage(job.Image),
+		Lock:    lock,
+		DNS:     a.firewall.dnsFor(job.Egress.Restricted),
+		Output:  pacedWriter{ctx, output, rate.NewLimiter(installOutputRate, installOutputRate)},
+		Connect: proxy.open,
 		Protect: func(ctx context.Context, n engine.ProjectNetwork) error {
 			bridge = n.Bridge
-			endpoints, rules := resolveMirrors(ctx, job.Mirrors)
+			endpoints, rules := resolveMirrors(ctx, proxy.reachable())
 			a.firewall.mirrors.Store(bridge, endpoints)
 			blocked = a.firewall.egress.Installation(n.Project, job.Egress, rules)
 			gaps, err := a.firewall.reconcile(ctx, n.Project)

@@ -51,6 +51,8 @@ type Installation struct {
 	DNS   DNS
 	// Output receives both output streams.
 	Output io.Writer
+	// Connect is optional. It is called once the network exists, and returns further variables. It must not block.
+	Connect func(context.Context, ProjectNetwork) ([]string, error)
 	// Protect is called before the command starts in the network.
 	Protect func(context.Context, ProjectNetwork) error
 	// Measured is called with the disk space in use.
@@ -75,6 +77,9 @@ func (e *Engine) Install(ctx context.Context, in Installation) (result transfer.
 		}
 	}()
 	net, err := e.createInstall(ctx, project, &in)
+	if err == nil {
+		err = e.copyTrustFile(ctx, name, &in.Job)
+	}
 	if err == nil {
 		err = e.copyLockFile(ctx, name, in.Job.LockFile, in.Lock)
 	}
@@ -118,6 +123,13 @@ func (e *Engine) createInstall(ctx context.Context, project string, in *Installa
 	if err != nil {
 		return net, err
 	}
+	if in.Connect != nil {
+		env, err := in.Connect(ctx, net)
+		if err != nil {
+			return net, err
+		}
+		config.Env = append(config.Env, env...)
+	}
 	host.NetworkMode = container.NetworkMode(net.ID)
 	in.DNS.configure(config, host, net.Gateway)
 	ctx, cancel := context.WithTimeout(ctx, callTimeout)
@@ -132,7 +144,7 @@ func (e *Engine) describeInstall(project string, job *transfer.Install,
 	limits.Entrypoint, limits.Command, limits.MaxFileSize = []string{"sh", "-c"}, []string{job.Command}, &job.MaxDisk
 	limits.Env = append(slices.Clone(limits.Env), spec.LockFileVariable+"="+path.Join(installDir, job.LockFile))
 	config, host := e.describe(Making{Spec: limits, ImageID: info.ID})
-	config.WorkingDir = installDir
+	config.WorkingDir, config.Env = installDir, append(config.Env, trustEnvironment(job)...)
 	for _, label := range []string{labelNode, labelGeneration} {
 		config.Labels[label] = "" // not deleted, or the image's own would count
 	}

@@ -20,6 +20,11 @@ type Install struct {
 	Limits wire.Spec
 	// Mirrors are the host:port addresses that the firewall lets the command reach.
 	Mirrors []string `cbor:",omitempty"`
+	// Proxy is the URL of the site's HTTP proxy, whose credentials the command must not get. NoProxy lists the hosts
+	// that bypass it. CA has further trusted certificates in PEM format. Older agents ignore all three.
+	Proxy   string   `cbor:",omitempty"`
+	NoProxy []string `cbor:",omitempty"`
+	CA      string   `cbor:",omitempty"`
 	// Egress is the project's policy, which applies in addition to the mirrors. Older agents ignore it.
 	Egress  egress.Policy `cbor:",omitzero"`
 	Timeout time.Duration

@@ -109,6 +109,9 @@ func sentence(err error) msg.Text {
 }
 
 func (i *Installer) describe(r *request, s *Settings) (job transfer.Install, err error) {
+	if err := s.checkCommand(r.in.Spec.InstallCommand); err != nil {
+		return job, err
+	}
 	var layerLimit int64
 	err = i.cfg.Node.Store().View(func(tx *state.Tx) (err error) {
 		layerLimit, err = tx.LayerLimit(r.in)
@@ -132,6 +135,9 @@ func (i *Installer) describe(r *request, s *Settings) (job transfer.Install, err
 			Capabilities:   s.Capabilities,
 		},
 		Mirrors: s.addresses(),
+		Proxy:   s.Proxy,
+		NoProxy: s.NoProxy,
+		CA:      s.CA,
 		Timeout: cmp.Or(s.Timeout, DefaultTimeout),
 		MaxDisk: min(MaxDisk, cmp.Or(layerLimit, MaxDisk)),
 	}, err

@@ -72,6 +72,15 @@ func (s *Settings) condaMirror() string {
 	return strings.TrimRight(s.Conda, "/")
 }
 
+// checkCommand refuses to build an environment on a site without Conda, which would use the public channels.
+func (s *Settings) checkCommand(command string) error {
+	if _, builds := environment.ParseCommand(command); builds && s.condaOff() {
+		return msg.Error("The app's environment cannot be built, because this site does not use Conda. Ask an "+
+			"administrator to set KIOSC_CONDA_URL.", errCommand)
+	}
+	return nil
+}
+
 // CannotBuild returns why a project with the policy has no access to the Conda packages of an environment for the
 // language, and the remedy. It is empty if the settings allow a build.
 func (s *Settings) CannotBuild(language environment.Ecosystem, policy egress.Policy) msg.Text {

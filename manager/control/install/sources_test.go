@@ -1,12 +1,16 @@
 package install_test
 
 import (
+	"context"
+	"fmt"
 	"testing"
 
 	"github.com/stretchr/testify/require"
 
 	"kiosc/cluster/egress"
 	"kiosc/cluster/environment"
+	"kiosc/cluster/spec"
+	"kiosc/cluster/transfer"
 	"kiosc/manager/control/install"
 )
 
@@ -61,4 +65,37 @@ func TestParse_NetworkSettings(t *testing.T) {
 			require.NotContains(t, err.Error(), "cret")
 		}
 	}
+}
+
+func TestEnsure_KeepsTheProxyOutOfTheCommand(t *testing.T) {
+	f := newFixture(t)
+	f.settings = install.Settings{
+		Conda:        "https://t0ken@conda.test/",
+		Bioconductor: "http://ana:pa55@bioc.test:81/",
+		Proxy:        "http://bob:s3cret@proxy.test:3128",
+		NoProxy:      []string{".site.test"},
+		CA:           "certificates",
+	}
+	f.command = func(_ context.Context, r *run) transfer.InstallResult {
+		fmt.Fprintln(r.output, r.Limits.Env, r.Proxy)
+		return transfer.InstallResult{}
+	}
+	f.create("p1", "a", "one")
+	f.start("a", image)
+	job := f.runs[0]
+	require.Equal(t, []string{"KIOSC_BIOCONDUCTOR_URL=http://ana:pa55@bioc.test:81",
+		"KIOSC_CONDA_URL=https://t0ken@conda.test"}, job.Limits.Env)
+	require.Equal(t, []string{"bioc.test:81", "conda.test:443"}, job.Mirrors, "the firewall does not open the proxy")
+	require.Equal(t, []any{f.settings.Proxy, f.settings.NoProxy, f.settings.CA}, []any{job.Proxy, job.NoProxy, job.CA})
+	require.Contains(t, f.log("a"), "bob:<masked>@")
+	require.NotRegexp(t, "t0ken|pa55|s3cret", f.log("a"))
+}
+
+func TestEnsure_BuildsNothingWithoutConda(t *testing.T) {
+	f := newFixture(t)
+	f.settings.Conda = install.CondaOff
+	f.create("p1", "a", "one", func(s *spec.Spec) { s.InstallCommand = environment.Framework{"python:dash"}.Command() })
+	_, _, err := f.ensure("a")
+	require.ErrorContains(t, err, "this site does not use Conda")
+	require.Empty(t, f.runs)
 }
