@@ -66,6 +66,8 @@ type Requirement struct {
 	Repository string `json:"repository,omitempty"`
 	// URL is a Git URL with its revision, the URL of an archive, or a key of Plan.Files. It is optional.
 	URL string `json:"url,omitempty"`
+	// Unnamed means that the folder gives only URL or Remote. Name is then a label, and the package can have another.
+	Unnamed bool `json:"unnamed,omitempty"`
 
 	// Extras, Marker and Hashes are as in requirements.txt. A hash starts with its algorithm, as in "sha256:".
 	Extras []string `json:"extras,omitempty"`
@@ -81,8 +83,20 @@ type Requirement struct {
 type Repository struct {
 	Ecosystem Ecosystem `json:"ecosystem"`
 	Name      string    `json:"name,omitempty"`
-	URL       string    `json:"url"`
+	// URL can contain the user's credentials, as can that of a Requirement.
+	URL  string `json:"url"`
+	Role Role   `json:"role,omitempty"`
 }
+
+// Role says how a Python index is used. Without one, it is searched in addition to PyPI.
+type Role string
+
+// The roles of Python indexes.
+const (
+	DefaultIndex  Role = "default"  // replaces PyPI
+	ExplicitIndex Role = "explicit" // only for the requirements that name it
+	FindLinks     Role = "links"    // a page of links, as for --find-links
+)
 
 // Digest identifies what the plan installs.
 func (p *Plan) Digest() string {
