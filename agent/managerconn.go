@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"runtime"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -108,14 +109,15 @@ func (l *managerConn) hello(ctx context.Context) error {
 	l.control = control
 	control.SetDeadline(time.Now().Add(helloTimeout))
 	err = wire.Write(control, &wire.Hello{
-		Versions:  []uint16{wire.Version},
-		Name:      a.cfg.Name,
-		Build:     a.cfg.Build,
-		Engine:    info,
-		Labels:    a.cfg.Labels,
-		TakesCAs:  true,
-		Process:   a.process,
-		HandsOver: true,
+		Versions:     []uint16{wire.Version},
+		Name:         a.cfg.Name,
+		Build:        a.cfg.Build,
+		Engine:       info,
+		Labels:       a.cfg.Labels,
+		TakesCAs:     true,
+		Process:      a.process,
+		HandsOver:    true,
+		Architecture: runtime.GOARCH,
 	})
 	if err != nil {
 		return fmt.Errorf("sending the hello message: %w", err)

@@ -8,14 +8,14 @@ import (
 	"kiosc/cluster/spec"
 )
 
-// hides reports whether the form carries a field without showing it. Only deployments set the bundle, and the other
-// code fields mean nothing to a container that runs just an image.
+// hides reports whether the form carries a field without showing it. Only deployments set the bundle and the time of
+// the package update, and the other code fields mean nothing to a container that runs just an image.
 func (p specPage) hides(f field) bool {
 	template := p.Project == ""
 	switch {
 	case f.Section != string(spec.SectionCode):
 		return false
-	case f.Name == spec.FieldBundle:
+	case f.Name == spec.FieldBundle || f.Name == spec.FieldPackagesUpdated:
 		return len(f.Errors) == 0
 	case template || f.Name == spec.FieldDetect:
 		return !template
@@ -53,14 +53,14 @@ func keptCode(container, template *spec.Spec) []string {
 	case container.Bundle == "":
 		return nil
 	case template.IsRuntime():
-		return []string{spec.FieldBundle, "main_file"}
+		return []string{spec.FieldBundle, spec.FieldPackagesUpdated, "main_file"}
 	}
-	return []string{spec.FieldBundle, "main_file", "bundle_path", "lock_file", "install_command"}
+	return []string{spec.FieldBundle, spec.FieldPackagesUpdated, "main_file", "bundle_path", "lock_file", "install_command"}
 }
 
 // dropForeignCode removes the bundle from settings that a form copies from a project to another, or to a template.
 func (p *specPage) dropForeignCode(def *spec.Spec, from string) (note msg.Text) {
-	if def.Bundle == "" || from == p.Project {
+	if def.PackagesUpdated = ""; def.Bundle == "" || from == p.Project {
 		return ""
 	}
 	if def.Bundle = ""; p.Project == "" {

@@ -20,13 +20,15 @@ const (
 	// LockFileVariable has the path of the lock file in the container that runs the install command.
 	LockFileVariable = "KIOSC_LOCK_FILE"
 
-	maxDetectionRule = 4 << 10 // bytes
+	maxDetectionRule   = 4 << 10 // bytes
+	maxPackagesUpdated = 64
 )
 
 // The fields that only containers have, and only templates.
 const (
-	FieldBundle = "bundle"
-	FieldDetect = "detect"
+	FieldBundle          = "bundle"
+	FieldPackagesUpdated = "packages_updated"
+	FieldDetect          = "detect"
 )
 
 // KeepCode takes the code fields from other settings.
@@ -92,6 +94,14 @@ var codeFields = []Field{
 		Since:   validate.ReleaseA3110a68,
 		Help:    "Optional shell command that installs the packages of the lock file into `/kiosc-deps`.",
 		Value:   longTextField(MaxCommand, func(s *Spec) *string { return &s.InstallCommand }),
+	},
+	{
+		Name:    FieldPackagesUpdated,
+		Label:   "Last package update",
+		Section: SectionCode,
+		Since:   validate.Level7,
+		Help:    "Time of the last `kiosc deploy --update-packages`; a new value installs the newest packages.",
+		Value:   nullTextField(maxPackagesUpdated, func(s *Spec) *string { return &s.PackagesUpdated }),
 	},
 	{
 		Name:    FieldDetect,

@@ -129,6 +129,8 @@ type Spec struct {
 	Bundle, BundlePath string `cbor:",omitempty"`
 	// MainFile and LockFile are paths in the bundle. InstallCommand runs only if the lock file exists.
 	MainFile, LockFile, InstallCommand string `cbor:",omitempty"`
+	// PackagesUpdated is when an upgrade of the packages was last requested. Only its changes have a meaning.
+	PackagesUpdated string `cbor:",omitempty"`
 	// Detect is the rule by which a deployment selects a template as its runtime.
 	Detect string `cbor:",omitempty"`
 	// SuspendAfter is the idle time after which the app is paused until its next connection, in seconds; 0 for never.
@@ -169,6 +171,9 @@ func (s *Spec) ValidateTemplate(level validate.FeatureLevel) error {
 	f := validate.New(level)
 	if s.Bundle != "" {
 		f.Add(FieldBundle, "A template cannot hold code. Omit the bundle, and deploy a folder with the template.")
+	}
+	if s.PackagesUpdated != "" {
+		f.Add(FieldPackagesUpdated, "A template has no installed packages. Omit this field.")
 	}
 	s.validate(f)
 	return f.Err()

@@ -46,16 +46,40 @@ type Bundle struct {
 	User  string `cbor:",omitempty"`
 	// At is when it was last stored.
 	At time.Time
+	// Environment describes dependencies. It needs Level7.
+	Environment BundleEnvironment `cbor:",omitzero"`
+}
+
+// BundleEnvironment describes the content and the origin of dependencies. Each field is empty if it is unknown.
+type BundleEnvironment struct {
+	// Architecture is as in Node.
+	Architecture string `cbor:",omitempty"`
+	// Packages is the environment.Frozen list as JSON.
+	Packages oci.Blob `cbor:",omitzero"`
+	// Only an environment that this site has built has the following digests. Plan is that of the plan and the image's
+	// name, and Declared that of the plan without the packages that only the code names.
+	Plan, Declared string `cbor:",omitempty"`
+	// Lineage identifies the choice of versions: the plan, and the environment that it has followed. The builds for
+	// different architectures share it.
+	Lineage string `cbor:",omitempty"`
 }
 
 // Blobs returns each blob of the bundle once.
 func (b *Bundle) Blobs() (list []oci.Blob) {
-	for _, blob := range append([]oci.Blob{b.Index}, b.Parts...) {
-		if blob.Digest != "" && !slices.Contains(list, blob) {
-			list = append(list, blob)
+	seen := make(map[oci.Blob]bool, len(b.Parts))
+	for _, blob := range slices.Concat([]oci.Blob{b.Index, b.Environment.Packages}, b.Parts) {
+		if blob.Digest != "" && !seen[blob] {
+			seen[blob], list = true, append(list, blob)
 		}
 	}
 	return list
+}
+
+func (b *Bundle) needs() FeatureLevel {
+	if b.Environment != (BundleEnvironment{}) {
+		return Level7
+	}
+	return 0
 }
 
 // Size is that of the tar stream.
@@ -72,6 +96,8 @@ type BundleStored struct {
 	Bundle Bundle
 }
 
+func (c *BundleStored) needs() FeatureLevel { return c.Bundle.needs() }
+
 func (c *BundleStored) apply(tx *Tx) (any, error) {
 	b := c.Bundle
 	if !(oci.Blob{Digest: b.ID}).Valid() || len(b.Parts) > MaxBundleParts {
@@ -84,7 +110,7 @@ func (c *BundleStored) apply(tx *Tx) (any, error) {
 		return nil, err
 	}
 	old, existed, err := tx.Bundle(b.Project, b.ID)
-	if err == nil && existed && !slices.Equal(old.Parts, b.Parts) {
+	if err == nil && existed && (!slices.Equal(old.Parts, b.Parts) || old.Environment.Packages != b.Environment.Packages) {
 		err = old.remove(tx, b.At)
 	}
 	return b, errors.Join(err, b.save(tx))

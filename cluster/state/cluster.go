@@ -53,6 +53,8 @@ type ClusterRestored struct {
 	At      time.Time
 }
 
+func (c *ClusterRestored) needs() FeatureLevel { return c.Manager.needs() }
+
 func (c *ClusterRestored) apply(tx *Tx) (any, error) {
 	managers, err := tx.Managers()
 	if err != nil {

@@ -142,7 +142,7 @@ func (l separateLayout) revise(c, before *Container, next Revision) error {
 		return err
 	}
 	next.Spec = c.Spec
-	next.inheritDependencies(&from)
+	next.inheritDependencies(l.tx, &from)
 	return c.addRevision(l.tx, next)
 }
 

@@ -39,7 +39,10 @@ func (in *Instance) startedDependencies() string {
 
 // inheritDependencies copies those of the revision that r derives from, if nothing differs that they depend on. For
 // other code, the next start compares the lock files.
-func (r *Revision) inheritDependencies(from *Revision) {
+func (r *Revision) inheritDependencies(tx *Tx, from *Revision) {
+	if tx.FeatureLevel() >= Level7 && (r.MainFile != from.MainFile || r.PackagesUpdated != from.PackagesUpdated) {
+		return
+	}
 	if r.Resolved.ID != "" && r.Resolved.same(from.Resolved) && r.Bundle == from.Bundle &&
 		r.LockFile == from.LockFile && r.InstallCommand == from.InstallCommand {
 		r.Dependencies = from.Dependencies

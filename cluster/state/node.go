@@ -81,6 +81,8 @@ type Node struct {
 	NetworkMode   string
 	Exposed       string            // why containers are not kept from the host's ports; empty where they are
 	Labels        map[string]string // from the agent's own settings
+	// Architecture is that of the CPU, as in GOARCH. It is empty below Level7, and for an agent that is older.
+	Architecture string `cbor:",omitempty"`
 	// SetLabels are the operators'. They go before the agent's.
 	SetLabels map[string]string
 
@@ -109,6 +111,18 @@ func (n *Node) Schedulable() bool {
 // NeverConnected tells whether an agent has joined and has not been heard of since: each says its version first.
 func (n *Node) NeverConnected() bool { return n.Role == AgentNode && n.Version == "" }
 
+// BuildsEnvironments reports whether the agent can build environments, as all can that report their architecture.
+func (n *Node) BuildsEnvironments() bool { return n.Architecture != "" }
+
+// HostsBuildEnvironments reports whether every Docker host can build environments. Hosts that are down or have never
+// connected do not count, because they get no starts.
+func (tx *Tx) HostsBuildEnvironments() (bool, error) {
+	hosts, err := tx.Agents()
+	return err == nil && tx.FeatureLevel() >= Level7 && !slices.ContainsFunc(hosts, func(n Node) bool {
+		return n.Health != Down && !n.NeverConnected() && !n.BuildsEnvironments()
+	}), err
+}
+
 var errNoNode = fault.New(fault.NotFound, "There is no such node. Run \"kiosc node ls\" to list the nodes.")
 
 // NodeRegistered adds a node or brings its description up to date: name, role, version, address, engine and labels.
@@ -119,7 +133,14 @@ type NodeRegistered struct {
 
 func (c *NodeRegistered) needs() FeatureLevel {
 	if c.Node.EngineID != "" {
-		return 1
+		return max(1, c.Node.needs())
+	}
+	return c.Node.needs()
+}
+
+func (n *Node) needs() FeatureLevel {
+	if n.Architecture != "" {
+		return Level7
 	}
 	return 0
 }
@@ -174,6 +195,7 @@ func (n *Node) validate(level FeatureLevel) error {
 	f := validate.New(level)
 	validate.Required(f, "name", n.Name, MaxNodeName)
 	validate.Text(f, "address", n.Address, validate.MaxLabel)
+	validate.Text(f, "architecture", n.Architecture, MaxNodeName)
 	if n.Role != ManagerNode && n.Role != AgentNode {
 		f.Add("role", "The node role must be manager or agent.")
 	}

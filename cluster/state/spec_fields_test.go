@@ -25,7 +25,8 @@ var update = flag.Bool("update", false, "regenerate the table of fields in docs/
 var full = map[string]string{
 	"bundle": "sha256:" + strings.Repeat("a", 64), "bundle_path": "/srv/code", "main_file": "app.py",
 	"lock_file": "requirements.txt", "install_command": "pip install", "detect": "app.py",
-	"title": "App", "description": "An app", "repository": "nginx", "tag": "1", "container_port": "8080",
+	"packages_updated": "2026-01-02T03:04:05Z",
+	"title":            "App", "description": "An app", "repository": "nginx", "tag": "1", "container_port": "8080",
 	"container_path": "start/",
 	"heartbeat_url":  "health", "timeout": "30", "environment": `{"K":"<masked>","L":[1,2.50]}`,
 	"environment_secret_keys": "K",

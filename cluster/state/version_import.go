@@ -20,6 +20,8 @@ type VersionImported struct {
 	Platform string     `cbor:",omitempty"`
 }
 
+func (c *VersionImported) needs() FeatureLevel { return c.Version.needs() }
+
 func (c *VersionImported) apply(tx *Tx) (any, error) {
 	if err := c.Check(tx); err != nil {
 		return nil, err

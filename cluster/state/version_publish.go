@@ -38,6 +38,14 @@ type VersionPublished struct {
 	Via     string
 }
 
+func (c *VersionPublished) needs() FeatureLevel {
+	level := c.Spec.Level()
+	for i := range c.Bundles {
+		level = max(level, c.Bundles[i].needs())
+	}
+	return level
+}
+
 // Container returns the version that the command adds. It sleeps until it is opened, has no volumes, and is bound to
 // no single host. Applying this to the settings of a version changes nothing.
 func (c *VersionPublished) Container() Container {

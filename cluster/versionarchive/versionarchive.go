@@ -92,6 +92,7 @@ type File struct {
 // portable removes the settings that have a meaning only on one site, or that can identify its users.
 func portable(s *spec.Spec) {
 	s.Constraints, s.Labels, s.RegistryUser, s.RegistryPassword, s.Volumes = nil, nil, "", "", nil
+	s.PackagesUpdated = ""
 }
 
 // SetSpec sets the title and the settings. It omits empty fields, so that an earlier release need not know them.

@@ -25,6 +25,8 @@ type Hello struct {
 	TakesCAs bool `cbor:",omitempty"`
 	// HandsOver says that the agent knows Welcome.Handover.
 	HandsOver bool `cbor:",omitempty"`
+	// Architecture is as in GOARCH. It is empty for older agents, which cannot build environments.
+	Architecture string `cbor:",omitempty"`
 }
 
 // EngineInfo describes a Docker Engine.

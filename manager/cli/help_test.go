@@ -91,6 +91,10 @@ func TestHelp_GroupsFlagsBySection(t *testing.T) {
 
 	_, headings = help(t, root, "container", "create")
 	for _, field := range spec.Fields {
+		if field.Name == spec.FieldPackagesUpdated {
+			assert.NotContains(t, headings, "--packages-updated", "only deployments set it")
+			continue
+		}
 		if field.Name == spec.FieldDetect {
 			assert.NotContains(t, headings, "--detect", "only templates have it")
 			continue

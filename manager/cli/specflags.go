@@ -120,7 +120,8 @@ func (f *specFlags) add(cmd *cobra.Command) {
 		return slices.Index(spec.Sections, a.Section) - slices.Index(spec.Sections, b.Section)
 	}
 	for _, field := range slices.SortedStableFunc(slices.Values(spec.Fields), bySection) {
-		if field.Name == map[bool]string{true: spec.FieldBundle, false: spec.FieldDetect}[f.template] {
+		if field.Name == map[bool]string{true: spec.FieldBundle, false: spec.FieldDetect}[f.template] ||
+			field.Name == spec.FieldPackagesUpdated {
 			continue
 		}
 		one := &specFlag{Field: field}
@@ -167,7 +168,7 @@ func (f *specFlags) apply(cmd *cobra.Command, in *client.SpecInput, current clie
 	}
 	err := setFields(in, fields)
 	if f.template { // the fields may be those of a container, and the reverse
-		in.Bundle = client.Optional[string]{}
+		in.Bundle, in.PackagesUpdated = client.Optional[string]{}, client.Optional[string]{}
 	} else {
 		in.Detect = client.Optional[string]{}
 	}

@@ -60,6 +60,7 @@ type Spec struct {
 	MainFile          *string           `json:"main_file"`
 	LockFile          *string           `json:"lock_file"`
 	InstallCommand    *string           `json:"install_command"`
+	PackagesUpdated   *string           `json:"packages_updated"`
 	Detect            *string           `json:"detect"`
 }
 
@@ -118,6 +119,7 @@ type SpecInput struct {
 	MainFile          Optional[string]            `json:"main_file,omitzero"`
 	LockFile          Optional[string]            `json:"lock_file,omitzero"`
 	InstallCommand    Optional[string]            `json:"install_command,omitzero"`
+	PackagesUpdated   Optional[string]            `json:"packages_updated,omitzero"`
 	Detect            Optional[string]            `json:"detect,omitzero"`
 }
 

@@ -211,20 +211,19 @@ func (s *session) renew(request *wire.RenewRequest) (err error) {
 	return s.write(answer)
 }
 
-// register brings the node's description in the state up to date, as soon as that is possible.
+// register brings the node's description in the state up to date, as soon as that is possible. The architecture has
+// to wait for its feature level.
 func (s *session) register(ctx context.Context) {
 	for ctx.Err() == nil {
+		level, _ := s.hub.store.FeatureLevel() // description reports the error
 		changed, err := s.description()
-		if err == nil && changed == nil {
-			return
-		}
-		if err == nil {
+		if err == nil && changed != nil {
 			_, err = s.hub.node.Propose(ctx, &state.NodeRegistered{Node: *changed})
 		}
-		if err == nil {
+		if err == nil && (level >= state.Level7 || s.hello.Architecture == "") {
 			return
 		}
-		if fault.CodeOf(err) != fault.Unavailable {
+		if err != nil && fault.CodeOf(err) != fault.Unavailable {
 			s.logger.Warn("cannot store an agent's node description", "error", err)
 			return
 		}
@@ -240,10 +239,11 @@ var errOtherEngine = fault.New(fault.Unavailable, "The agent's Docker Engine dif
 // description is the node as its agent describes it, nil where the state says the same.
 func (s *session) description() (*state.Node, error) {
 	var old state.Node
-	var there, engines bool
+	var there bool
+	var level state.FeatureLevel
 	err := s.hub.store.View(func(tx *state.Tx) (err error) {
 		old, there, err = tx.Node(s.node)
-		engines = tx.FeatureLevel() >= 1
+		level = tx.FeatureLevel()
 		return err
 	})
 	if err != nil || !there {
@@ -259,13 +259,16 @@ func (s *session) description() (*state.Node, error) {
 		news.CPUs, news.MemoryBytes, news.Exposed, news.ExposedMsg = h.Engine.CPUs, h.Engine.MemoryBytes,
 			h.Engine.Exposed, h.Engine.ExposedMsg
 	}
-	if old.EngineID == "" && engines {
+	if old.EngineID == "" && level >= 1 {
 		news.EngineID = h.Engine.ID
+	}
+	if level >= state.Level7 {
+		news.Architecture = h.Architecture
 	}
 	if news.EngineID == old.EngineID && news.Name == old.Name && news.Version == old.Version &&
 		news.DockerVersion == old.DockerVersion && news.CPUs == old.CPUs &&
 		news.NetworkMode == old.NetworkMode && news.Exposed == old.Exposed && news.MemoryBytes == old.MemoryBytes &&
-		maps.Equal(news.Labels, old.Labels) {
+		news.Architecture == old.Architecture && maps.Equal(news.Labels, old.Labels) {
 		return nil, nil
 	}
 	return &news, nil

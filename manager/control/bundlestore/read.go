@@ -10,6 +10,7 @@ import (
 	"slices"
 
 	"kiosc/cluster/bundle"
+	"kiosc/cluster/environment"
 	"kiosc/cluster/fault"
 	"kiosc/cluster/msg"
 	"kiosc/cluster/oci"
@@ -50,6 +51,20 @@ func (s *Store) Index(ctx context.Context, b *state.Bundle) (index bundle.Index,
 		err = json.Unmarshal(content, &index)
 	}
 	return index, err
+}
+
+// Frozen returns the package list of dependencies. ok is false if they have none.
+func (s *Store) Frozen(ctx context.Context, b *state.Bundle) (list environment.Frozen, ok bool, err error) {
+	if b.Environment.Packages.Digest == "" {
+		return list, false, nil
+	}
+	r := s.Open(ctx, b.Environment.Packages)
+	defer r.Close()
+	content, err := io.ReadAll(r)
+	if err == nil {
+		err = json.Unmarshal(content, &list)
+	}
+	return list, err == nil, err
 }
 
 // Walk calls f for the regular files of a bundle of code that want selects. It reads only the parts that have any.
