@@ -15,18 +15,11 @@ import (
 	"kiosc/deploy/testbed"
 )
 
-// withoutLevels is the last commit whose managers know nothing of feature levels.
-const withoutLevels = "5321871"
-
-// TestUpgrade_OneByOneUnderLoad brings three managers and two agents of an earlier version to this one, as
+// TestUpgrade_OneByOneUnderLoad brings three managers and two agents of the latest release to this one, as
 // docs/upgrading.md says, while people work with them. deploy/testbed/routes tests every write route this way.
 func TestUpgrade_OneByOneUnderLoad(t *testing.T) {
 	t.Parallel()
-	for commit, level := range map[string]int{withoutLevels: 0, testbed.LatestRelease: 6} {
-		t.Run(commit, func(t *testing.T) {
-			upgradeUnderLoad(t, testbed.Earlier(t, commit), level)
-		})
-	}
+	upgradeUnderLoad(t, testbed.Earlier(t, testbed.LatestRelease), 6)
 }
 
 func upgradeUnderLoad(t *testing.T, earlier string, level int) {

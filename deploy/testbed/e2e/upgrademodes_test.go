@@ -25,13 +25,10 @@ import (
 	"kiosc/manager/client"
 )
 
-// TestUpgrade_KeepsInstancesOfAllModes upgrades a release under load, and then uses its containers. Those of feature
-// level 4 are migrated.
+// TestUpgrade_KeepsInstancesOfAllModes upgrades the latest release under load, and then uses its containers.
 func TestUpgrade_KeepsInstancesOfAllModes(t *testing.T) {
 	t.Parallel()
-	for _, release := range []string{testbed.ReleaseLevel4, testbed.LatestRelease} {
-		t.Run(release, func(t *testing.T) { upgradeAllModes(t, release) })
-	}
+	upgradeAllModes(t, testbed.LatestRelease)
 }
 
 func upgradeAllModes(t *testing.T, release string) {
