@@ -118,7 +118,7 @@ e2e-needs: ## install the prerequisites of make e2e: packages, two Docker Engine
 		/usr/share/fonts/truetype/dejavu=fonts-dejavu-core caddy=caddy nginx=nginx haproxy=haproxy slapd=slapd \
 		/usr/share/doc/postgresql=postgresql docker-registry=docker-registry mmdebstrap=mmdebstrap \
 		/lib/systemd/systemd=systemd docker-compose=docker-compose promtool=prometheus nft=nftables restic=restic \
-		/etc/ssl/certs/ca-certificates.crt=ca-certificates
+		/etc/ssl/certs/ca-certificates.crt=ca-certificates tinyproxy=tinyproxy-bin openssl=openssl
 	$(APT_LOCK) deploy/testbed/need-engine
 	deploy/testbed/need-apps
 	deploy/testbed/need-base

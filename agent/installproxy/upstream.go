@@ -138,8 +138,8 @@ func (u *upstream) connect(conn net.Conn, to string) (io.Reader, error) {
 	switch response, err := http.ReadResponse(reader, request); {
 	case err != nil:
 		return nil, err
-	case response.StatusCode == http.StatusProxyAuthRequired:
-		return nil, errLogin
+	case response.StatusCode == http.StatusProxyAuthRequired, response.StatusCode == http.StatusUnauthorized:
+		return nil, errLogin // tinyproxy sends the latter for a wrong password
 	case response.StatusCode != http.StatusOK:
 		return nil, fmt.Errorf("HTTP %d %s", response.StatusCode, http.StatusText(response.StatusCode))
 	}

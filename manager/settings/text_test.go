@@ -1,11 +1,13 @@
 package settings_test
 
 import (
+	"fmt"
 	"testing"
 
 	"github.com/spf13/pflag"
 	"github.com/stretchr/testify/require"
 
+	"kiosc/deploy/testbed"
 	"kiosc/manager/settings"
 )
 
@@ -56,4 +58,18 @@ func TestSettings_AcceptFormNotation(t *testing.T) {
 			"--trusted-proxies=127.0.0.1,127.0.0.2"),
 		hashes("--timeline-days=2 weeks", "--docker-min-free-disk=5 %; 1,5 Gi", "--support-url=IT <it@example.org>",
 			"--trusted-proxies=127.0.0.1;\u00a0127.0.0.2"))
+}
+
+func TestRead_KeepsSecretsOutOfInstallSettings(t *testing.T) {
+	cert, key := testbed.MakeCertificate(t, "ca.test")
+	v, err := read(t, settings.Dev, "KIOSC_INSTALL_PROXY=http://ana:s3cret@proxy.test:3128\n"+
+		"KIOSC_INSTALL_CA_FILE="+file(t, string(key)+string(cert)))
+	require.NoError(t, err)
+	require.Equal(t, string(cert), v.Manager.Install.CA)
+	require.Contains(t, fmt.Sprint(v.Given()), "KIOSC_INSTALL_PROXY=http://proxy.test:3128")
+	for _, invalid := range []string{"http://ana:s3/cret@proxy.test", "ana:s3cret@proxy.test:3128"} {
+		_, err = read(t, settings.Dev, "KIOSC_INSTALL_PROXY="+invalid)
+		require.ErrorContains(t, err, "KIOSC_INSTALL_PROXY")
+		require.NotContains(t, err.Error(), "cret")
+	}
 }
