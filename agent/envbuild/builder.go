@@ -72,7 +72,9 @@ func (b *builder) build(ctx context.Context) error {
 	}
 	switch b.Plan.Language {
 	case environment.R:
-		err = b.buildR(ctx)
+		if err = b.buildR(ctx); err == nil && len(b.requirements(environment.Python)) > 0 {
+			err = b.buildPython(ctx)
+		}
 	case environment.Python:
 		err = b.buildPython(ctx)
 	default:

@@ -19,6 +19,8 @@ type conda struct {
 	// downloadError is the last error of the relay.
 	downloadError atomic.Pointer[error]
 	installed     solution
+	// replaced has the normalized names of the installed packages that uv has replaced.
+	replaced []string
 }
 
 // record is a package that the solver has selected.

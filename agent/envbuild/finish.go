@@ -53,6 +53,9 @@ func (b *builder) finish() error {
 	f.Language, f.Architecture = b.Plan.Language, runtime.GOARCH
 	interpreter := map[environment.Ecosystem]string{environment.Python: "python", environment.R: "r-base"}[f.Language]
 	for _, r := range b.conda.installed {
+		if slices.Contains(b.conda.replaced, pythonName(r.Name)) {
+			continue
+		}
 		f.Packages = append(f.Packages, environment.Package{Ecosystem: environment.Conda, Name: r.Name,
 			Version: r.Version, Build: r.Build, Source: b.channelOf(r), SHA256: r.SHA256})
 		if r.Name == interpreter {

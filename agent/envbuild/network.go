@@ -114,7 +114,8 @@ func (b *builder) request(ctx context.Context, method string, r repository, path
 	switch code := response.StatusCode; {
 	case code < 300, code == http.StatusNotModified, code == http.StatusNotFound:
 		return response, nil
-	case code == http.StatusUnauthorized, code == http.StatusForbidden:
+	case code == http.StatusUnauthorized, code == http.StatusForbidden && request.URL.User != nil:
+		// Without a login, 403 usually comes from a proxy or an egress policy.
 		kind = environment.LoginRefused
 	case code == http.StatusProxyAuthRequired:
 		kind, r.setting = environment.LoginRefused, environment.ProxySetting

@@ -1,6 +1,7 @@
 package envbuild
 
 import (
+	"cmp"
 	"context"
 	"runtime"
 	"slices"
@@ -66,16 +67,24 @@ func relax(pins, blamed []string) (relaxed []string) {
 
 // changedVersions lists the packages of both environments whose version differs, as in "numpy 1.26.4 → 2.1.0".
 func changedVersions(before, after []environment.Package) (changes []string) {
-	versions := make(map[[2]string]string)
-	for _, p := range before {
-		versions[[2]string{string(p.Ecosystem), p.Name}] = p.Version
-	}
-	for _, p := range after {
-		if former, ok := versions[[2]string{string(p.Ecosystem), p.Name}]; ok && !sameVersion(former, p.Version) {
-			changes = append(changes, p.Name+" "+former+" → "+p.Version)
+	same := func(a, b environment.Package) bool { return a.Ecosystem == b.Ecosystem && a.Name == b.Name }
+	for _, former := range before {
+		i := slices.IndexFunc(after, func(p environment.Package) bool { return same(p, former) })
+		if i < 0 { // it can have moved between Conda and PyPI
+			i = slices.IndexFunc(after, func(p environment.Package) bool {
+				return isBinaryOf(p, former) || isBinaryOf(former, p)
+			})
+		}
+		if i >= 0 && !sameVersion(former.Version, after[i].Version) {
+			changes = append(changes, after[i].Name+" "+former.Version+" → "+after[i].Version)
 		}
 	}
 	return changes
+}
+
+func isBinaryOf(binary, project environment.Package) bool {
+	return binary.Ecosystem == environment.Conda && project.Ecosystem == environment.Python &&
+		pythonName(binary.Name) == pythonName(cmp.Or(renamed(project.Name), project.Name))
 }
 
 // checkPrevious reports the versions that were not kept.

@@ -70,6 +70,11 @@ type unsolvable struct {
 
 func (u *unsolvable) Error() string { return u.text }
 
+// isDependency reports whether the explanation names a package below another one.
+func (u *unsolvable) isDependency(name string) bool {
+	return regexp.MustCompile(`(?m)^[ │]{5,}[├└]─ ` + regexp.QuoteMeta(name) + ` `).MatchString(u.text)
+}
+
 // blamed matches the top level of the solver's tree.
 var blamed = regexp.MustCompile(`(?m)^ {0,4}[├└]─ (pin on )?(?:\S+::)?([\w.+-]+)`)
 
@@ -118,25 +123,29 @@ func (b *builder) solve(ctx context.Context, specs []string) (solution, error) {
 	}
 }
 
-// solveMost is like solve, and drops the optional specs that prevent a solution.
-func (b *builder) solveMost(ctx context.Context, required, optional []string) (s solution, dropped []string, _ error) {
-	for optional = slices.Clone(optional); ; {
-		s, err := b.solve(ctx, slices.Concat(required, optional))
+// solveMost is like solve, and drops the optional specs that prevent a solution. Those of a later list go first.
+func (b *builder) solveMost(ctx context.Context, required []string,
+	optional ...[]string) (_ solution, dropped []string, _ error) {
+	without := func(specs []string) []string {
+		return slices.DeleteFunc(slices.Clone(specs), func(spec string) bool { return slices.Contains(dropped, spec) })
+	}
+	for {
+		s, err := b.solve(ctx, slices.Concat(required, without(slices.Concat(optional...))))
 		u, ok := errors.AsType[*unsolvable](err)
-		if !ok || len(optional) == 0 {
+		if !ok {
 			return s, dropped, err
 		}
-		drop := slices.DeleteFunc(slices.Clone(optional), func(o string) bool { return !slices.Contains(u.specs, o) })
-		switch {
-		case len(drop) > 0:
-		case len(u.specs) > 0:
+		var drop []string
+		for i := len(optional) - 1; i >= 0 && len(drop) == 0; i-- {
+			drop = slices.DeleteFunc(without(optional[i]), func(spec string) bool {
+				return len(u.specs) > 0 && !slices.Contains(u.specs, spec)
+			})
+		}
+		if len(drop) == 0 {
 			return nil, nil, err
-		default:
-			drop = slices.Clone(optional)
 		}
 		logf("No compatible Conda binary: %s", strings.Join(drop, ", "))
 		dropped = append(dropped, drop...)
-		optional = slices.DeleteFunc(optional, func(o string) bool { return slices.Contains(drop, o) })
 	}
 }
 
@@ -202,7 +211,7 @@ func mayMatch(releases []release, restriction string) bool {
 	wanted := strings.TrimRight(strings.TrimLeft(version, "="), ".*")
 	return slices.ContainsFunc(releases, func(r release) bool {
 		return wanted == "" || strings.ContainsAny(wanted, "<>!~,|*[") || sameVersion(r.version, wanted) ||
-			!strings.HasPrefix(version, "==") && inSeries(r.version, wanted)
+			(!strings.HasPrefix(version, "==") || strings.HasSuffix(version, "*")) && inSeries(r.version, wanted)
 	})
 }
 
