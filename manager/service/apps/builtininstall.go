@@ -11,14 +11,38 @@ const (
 
 	// RenvInstallCommand first installs renv into a temporary library if the image lacks it. Without renv's cache, the
 	// result has copies instead of links. renv records the mirror's URL in each package, so its credentials are removed.
+	//
+	// The CRAN mirror is read from renv's variable, because the rocker images set CRAN themselves. renv would replace
+	// all repositories with it, so the command lists the others that the lock file's packages name. No setting stops
+	// renv 1.2 from asking a public service about archived versions.
 	RenvInstallCommand = `RENV_PATHS_ROOT=/tmp/renv RENV_CONFIG_CACHE_ENABLED=FALSE Rscript -e '
+mirror <- Sys.getenv("RENV_CONFIG_REPOS_OVERRIDE")
+bioc <- sub("/+$", "", Sys.getenv("KIOSC_BIOCONDUCTOR_URL"))
 if (!requireNamespace("renv", quietly = TRUE)) {
-  mirror <- Sys.getenv("RENV_CONFIG_REPOS_OVERRIDE")
   install.packages("renv", tempdir(), if (nzchar(mirror)) mirror else getOption("repos"),
     INSTALL_opts = c("--no-byte-compile", "--no-docs", "--no-test-load"))
   invisible(loadNamespace("renv", tempdir()))
 }
-renv::restore(lockfile = commandArgs(TRUE), library = c("/kiosc-deps", .libPaths()), exclude = "renv", prompt = FALSE)
+lock <- renv:::renv_lockfile_read(commandArgs(TRUE))
+repos <- unlist(lock$R$Repositories)
+if (nzchar(mirror)) {
+  used <- unlist(lapply(lock$Packages, function(record) record[["Repository"]]))
+  cran <- toupper(names(repos)) == "CRAN" |
+    grepl("//((cran|cloud)[.]|p3m[.]dev/cran|packagemanager[.](posit[.]co|rstudio[.]com)/(cran|all))", repos)
+  repos <- c(CRAN = mirror, repos[!cran & (names(repos) %in% used | repos %in% used)])
+  options(repos = repos)
+  lookup <- "renv_graph_description_crandb"
+  if (exists(lookup, asNamespace("renv"))) assignInNamespace(lookup, function(...) stop("offline"), "renv")
+}
+if (nzchar(bioc)) {
+  repos[] <- sub("^https?://(www[.])?bioconductor[.]org", bioc, repos)
+  options(BioC_mirror = bioc, BIOCONDUCTOR_CONFIG_FILE = paste0(bioc, "/config.yaml"))
+  parts <- c(BioCsoft = "bioc", BioCann = "data/annotation", BioCexp = "data/experiment", BioCworkflows = "workflows")
+  for (release in lock$Bioconductor$Version)
+    options(renv.bioconductor.repos = sapply(parts, function(part) file.path(bioc, "packages", release, part)))
+}
+renv::restore(lockfile = commandArgs(TRUE), library = c("/kiosc-deps", .libPaths()), exclude = "renv", prompt = FALSE,
+  repos = if (length(repos)) repos)
 redact <- function(text) gsub("://[^/@ ]+@", "://", text, useBytes = TRUE)
 for (file in Sys.glob("/kiosc-deps/*/DESCRIPTION")) writeLines(redact(readLines(file)), file, useBytes = TRUE)
 for (file in Sys.glob("/kiosc-deps/*/Meta/package.rds")) {
