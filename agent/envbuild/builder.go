@@ -76,7 +76,9 @@ func (b *builder) build(ctx context.Context) error {
 			err = b.buildPython(ctx)
 		}
 	case environment.Python:
-		err = b.buildPython(ctx)
+		if err = b.buildPython(ctx); err == nil && len(b.requirements(environment.R)) > 0 {
+			err = b.buildR(ctx)
+		}
 	default:
 		err = fmt.Errorf("the language %q is not supported", b.Plan.Language)
 	}

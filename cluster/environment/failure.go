@@ -17,6 +17,10 @@ const (
 	CompileError   FailureKind = "compile"
 	// NoInterpreter has a subject such as "Python 3.4".
 	NoInterpreter FailureKind = "interpreter"
+	// NeedsOtherR has three subjects: a package, the range of R that it accepts, and the version of R.
+	NeedsOtherR FailureKind = "r-version"
+	// NoRPackage has a subject that should be the archive of an R package.
+	NoRPackage FailureKind = "r-archive"
 	// CannotKeep means that Build.KeepAll cannot be met.
 	CannotKeep FailureKind = "keep"
 
@@ -66,6 +70,15 @@ func (f *Failure) Text() msg.Text {
 	case NoInterpreter:
 		return msg.New("%s is not available from conda-forge for this host. Choose another version, and deploy "+
 			"again.", subjects)
+	case NeedsOtherR:
+		if len(f.Subjects) == 3 {
+			return msg.New("The package %s needs R %s, but the environment has R %s. Name a suitable version of R in "+
+				"renv.lock or runtime.txt, or pin another version of the package.", f.Subjects[0], f.Subjects[1],
+				f.Subjects[2])
+		}
+	case NoRPackage:
+		return msg.New("The download from %s is not the archive of an R package. Check its URL and subdirectory in "+
+			"the dependency file, or ask an administrator to check the mirror.", subjects)
 	case CannotKeep:
 		return msg.New("Only the code has changed, but these package versions cannot be kept: %s. Deploy with "+
 			"--update-packages to accept other versions.", subjects)
@@ -107,6 +120,8 @@ type NoteKind string
 // The subjects of notes.
 const (
 	SkippedPackage NoteKind = "skipped"
+	// UnusablePackage is like SkippedPackage, for a package that may exist.
+	UnusablePackage NoteKind = "unusable"
 	// ChangedVersions lists the versions of Build.Previous that were not kept.
 	ChangedVersions NoteKind = "changed"
 	// OtherInterpreter has two subjects, such as "Python 3.12" from the plan and "Python 3.9.23".
@@ -126,6 +141,9 @@ func (n *Note) Text() msg.Text {
 	case n.Kind == SkippedPackage:
 		return msg.New("The code names %s, which no repository has. If the app needs it, declare it in a dependency "+
 			"file.", subjects)
+	case n.Kind == UnusablePackage:
+		return msg.New("The code names %s, which could not be downloaded or built. The installation log has the cause. "+
+			"If the app needs it, declare it in a dependency file.", subjects)
 	case n.Kind == ChangedVersions:
 		return msg.New("These packages have changed their version: %s.", subjects)
 	case n.Kind == OtherInterpreter && len(n.Subjects) == 2:
