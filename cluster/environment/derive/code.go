@@ -29,7 +29,7 @@ func (p *planner) code(file string) code {
 	if extension(file) == ".ipynb" {
 		limit = maxLock
 	}
-	raw, ok := p.content(file, limit)
+	raw, ok := p.content(file, limit, &p.codeRead)
 	text, err := decode(raw)
 	var c code
 	switch extension(file) {

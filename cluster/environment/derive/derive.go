@@ -26,7 +26,9 @@ type planner struct {
 	plan         environment.Plan
 	main         string
 	requirements map[string]*environment.Requirement
-	interpreter  interpreter
+	// checks counts the entries, which can repeat a package.
+	checks      int
+	interpreter interpreter
 	// declared is the file that decides the packages of a language. locked is set if it lists all of them.
 	declared map[environment.Ecosystem]string
 	locked   map[environment.Ecosystem]bool

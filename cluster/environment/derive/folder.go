@@ -21,7 +21,7 @@ const (
 	maxLock        = 16 << 20 // a lock file, a manifest or a notebook
 	maxScript      = 2 << 20
 	maxArchives    = 32 << 20 // all package archives together
-	maxReadBytes   = 128 << 20
+	maxReadBytes   = 64 << 20 // of dependency files, and again of code
 	maxReadFiles   = 2000
 )
 
@@ -33,10 +33,17 @@ type folder struct {
 	folded map[string]string
 	named  map[string][]string
 	// texts and codes have the dependency files and the code that have been read.
-	texts                 map[string]string
-	codes                 map[string]code
-	readBytes, archiveSum int64
-	readFiles             int
+	texts map[string]string
+	codes map[string]code
+	// Large code must not keep a dependency file from being read, so each has its own budget.
+	declarationsRead, codeRead budget
+	archiveSum                 int64
+}
+
+// budget counts what has been read.
+type budget struct {
+	bytes int64
+	files int
 }
 
 func newFolder(index bundle.Index, read func(bundle.File) ([]byte, error)) folder {
@@ -128,12 +135,12 @@ func relative(dir, name string) string {
 }
 
 // content returns a file's bytes. ok is false if the file is beyond a limit, or after an error.
-func (p *planner) content(name string, limit int64) (raw []byte, ok bool) {
+func (p *planner) content(name string, limit int64, used *budget) (raw []byte, ok bool) {
 	file, found := p.index.FindContent(name)
-	if p.err != nil || !found || file.Size > limit || p.readBytes+file.Size > maxReadBytes || p.readFiles >= maxReadFiles {
+	if p.err != nil || !found || file.Size > limit || used.bytes+file.Size > maxReadBytes || used.files >= maxReadFiles {
 		return nil, false
 	}
-	p.readBytes, p.readFiles = p.readBytes+file.Size, p.readFiles+1
+	used.bytes, used.files = used.bytes+file.Size, used.files+1
 	raw, err := p.read(file)
 	if err != nil {
 		p.err = fmt.Errorf("read %s: %w", name, err)
@@ -155,7 +162,7 @@ func (p *planner) text(file string, limit int64) string {
 	if text, ok := p.texts[file]; ok {
 		return text
 	}
-	raw, ok := p.content(file, limit)
+	raw, ok := p.content(file, limit, &p.declarationsRead)
 	if !ok {
 		p.fail(position{file: file}, msg.New("The file is larger than %s, or the folder has too many dependency files. "+
 			"Reduce them, or list the file in .kioscignore.", msg.Bytes(limit)))
@@ -178,7 +185,7 @@ func (p *planner) archive(at position, file string) {
 		p.fail(at, "The path of the package archive has special characters. Use only letters, digits and . _ + -")
 		return
 	}
-	raw, ok := p.content(file, maxArchives-p.archiveSum)
+	raw, ok := p.content(file, maxArchives-p.archiveSum, &p.declarationsRead)
 	if !ok {
 		p.fail(at, msg.New("The package archives in the folder are larger than %s. Put them in a package repository.",
 			msg.Bytes(int64(maxArchives))))

@@ -168,8 +168,13 @@ func (p *planner) addLocal(at position, r environment.Requirement) {
 
 // addIndex returns the name of a Python index, or "" for PyPI, which a site's mirror replaces.
 func (p *planner) addIndex(at position, name, address string, role environment.Role) string {
-	if host := hostOf(address); host == "pypi.org" || host == "pypi.python.org" {
+	if isPyPI(address) {
 		return ""
 	}
 	return p.addRepository(at, environment.Repository{Ecosystem: environment.Python, Name: name, URL: address, Role: role})
 }
+
+// pyPIHosts are PyPI and its best-known public mirrors.
+var pyPIHosts = set("pypi.org pypi.python.org pypi.tuna.tsinghua.edu.cn mirrors.aliyun.com")
+
+func isPyPI(address string) bool { return pyPIHosts[hostOf(address)] }

@@ -52,6 +52,11 @@ func rangeOf(r environment.Requirement) string {
 // addLock adds the direct dependencies as pins, and the packages that they lead to as constraints.
 func (p *planner) addLock(l *lock) {
 	p.locked[environment.Python] = true
+	if l.tooLarge() {
+		p.failTooMany(position{file: l.file})
+		return
+	}
+	p.addCommonIndex(l)
 	direct := p.addRoots(l)
 	certain := l.reachable(func(e edge) bool { return e.marker == "" })
 	for _, name := range slices.Sorted(maps.Keys(l.reachable(func(edge) bool { return true }))) {
@@ -67,16 +72,53 @@ func (p *planner) addLock(l *lock) {
 			continue
 		}
 		for _, locked := range versions {
-			p.addLocked(l, &locked, environment.Requirement{Name: name, Marker: locked.marker, Constraint: true})
+			// A constraint cannot say where a package is, so one that PyPI lacks must be requested.
+			elsewhere := locked.index != "" && !isPyPI(locked.index) && certain[name]
+			p.addLocked(l, &locked, environment.Requirement{Name: name, Marker: locked.marker, Constraint: !elsewhere})
 		}
 	}
 	p.checkFresh(l)
+}
+
+func (l *lock) tooLarge() bool {
+	for _, versions := range l.packages {
+		if len(versions) > maxListed {
+			return true
+		}
+	}
+	return max(len(l.packages), len(l.roots), len(l.declared)) > maxRequirements
+}
+
+// addCommonIndex recognizes a lock file whose packages are all from one index, which then replaces PyPI.
+func (p *planner) addCommonIndex(l *lock) {
+	indexes := map[string]bool{}
+	for _, versions := range l.packages {
+		for _, locked := range versions {
+			if locked.index != "" || locked.dir == "" && locked.source == nil {
+				indexes[locked.index] = true
+			}
+		}
+	}
+	if len(indexes) != 1 || indexes[""] {
+		return
+	}
+	for index := range indexes {
+		p.addIndex(position{file: l.file}, "", index, environment.DefaultIndex)
+	}
+	for _, versions := range l.packages {
+		for i := range versions {
+			versions[i].index = ""
+		}
+	}
 }
 
 // addRoots returns the names of the direct dependencies, which include those of other projects in the folder.
 func (p *planner) addRoots(l *lock) map[string]bool {
 	direct := map[string]bool{}
 	for i := 0; i < len(l.roots) && p.err == nil; i++ {
+		if i > maxRequirements {
+			p.failTooMany(position{file: l.file})
+		}
 		root := l.roots[i]
 		versions := l.packages[root.name]
 		if len(versions) > 1 {

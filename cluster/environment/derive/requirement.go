@@ -70,7 +70,8 @@ func (p *planner) checkURL(at position, address string) bool {
 }
 
 func (p *planner) check(at position, r *environment.Requirement) bool {
-	switch {
+	switch p.checks++; {
+	case p.err != nil:
 	case !validName(r.Ecosystem, r.Name) && (!r.Unnamed || !plainName.MatchString(r.Name)):
 		p.fail(at, "A package name is invalid. Correct it.")
 	case r.Version != "" && !exactVersion.MatchString(r.Version),
@@ -82,15 +83,18 @@ func (p *planner) check(at position, r *environment.Requirement) bool {
 		p.fail(at, msg.New("An extra of %s is invalid. Correct it.", r.Name))
 	case len(r.Hashes) > maxHashes || !all(r.Hashes, hashValue):
 		p.fail(at, msg.New("A hash of %s is invalid. Generate the file again.", r.Name))
-	case len(p.requirements) >= maxRequirements:
-		p.fail(at, msg.New("An environment can have up to %d packages. List only those that the app needs.",
-			maxRequirements))
+	case len(p.requirements) >= maxRequirements || p.checks > 10*maxRequirements:
+		p.failTooMany(at)
 	case r.URL != "":
 		if _, local := p.plan.Files[r.URL]; !local {
 			p.checkURL(at, r.URL)
 		}
 	}
 	return p.err == nil
+}
+
+func (p *planner) failTooMany(at position) {
+	p.fail(at, msg.New("An environment can have up to %d packages. List only those that the app needs.", maxRequirements))
 }
 
 func all(values []string, pattern *regexp.Regexp) bool {

@@ -64,10 +64,11 @@ func (p *planner) readRequirements(file string) bool {
 // pipReader reads the lines of a requirements file and of those that it includes.
 type pipReader struct {
 	*planner
-	included []inclusion
-	entries  int
-	// links are the directories of --find-links.
-	links []string
+	included       []inclusion
+	lines, entries int
+	// links are the directories of --find-links, and linked has their archives by package.
+	links  []string
+	linked map[string][]string
 }
 
 type inclusion struct {
@@ -88,6 +89,9 @@ func (p *pipReader) include(from position, file string, constraint bool) {
 	text := p.text(file, maxLock)
 	var exported []condaEntry
 	for number, line := range logicalLines(text) {
+		if p.lines++; p.lines > 10*maxRequirements {
+			p.failTooMany(position{file, number})
+		}
 		if p.err != nil {
 			return
 		}
@@ -152,7 +156,7 @@ func (p *pipReader) option(at position, name, value string, constraint bool) {
 		p.addIndex(at, "", value, "")
 	case "-f", "--find-links":
 		if dir := relative(path.Dir(at.file), value); p.isDir(dir) && len(p.links) < maxRepositories {
-			p.links = append(p.links, dir)
+			p.addLinks(dir)
 		} else {
 			p.addIndex(at, "", value, environment.FindLinks)
 		}
@@ -165,16 +169,23 @@ func (p *pipReader) option(at position, name, value string, constraint bool) {
 
 // findInLinks gives a requirement the path of its archive, if the directories of --find-links have exactly one.
 func (p *pipReader) findInLinks(r *environment.Requirement) {
-	var found []string
-	for _, dir := range p.links {
-		for _, file := range p.below(dir, ".whl", ".gz", ".zip") {
-			name, _ := nameInLocation(file)
-			if normalize(name) == normalize(r.Name) && strings.Contains(path.Base(file), "-"+r.Version) {
-				found = append(found, file)
-			}
-		}
-	}
+	found := slices.DeleteFunc(slices.Clone(p.linked[normalize(r.Name)]), func(file string) bool {
+		return !strings.Contains(path.Base(file), "-"+r.Version)
+	})
 	if len(found) == 1 && r.URL == "" && !r.Constraint {
 		r.URL, r.Version, r.Range = found[0], "", ""
+	}
+}
+
+func (p *pipReader) addLinks(dir string) {
+	if p.linked == nil {
+		p.linked = map[string][]string{}
+	}
+	p.links = append(p.links, dir)
+	for _, file := range p.below(dir, ".whl", ".gz", ".zip") {
+		name, _ := nameInLocation(file)
+		if files := p.linked[normalize(name)]; len(files) < maxListed && !slices.Contains(files, file) {
+			p.linked[normalize(name)] = append(files, file)
+		}
 	}
 }

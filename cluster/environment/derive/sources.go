@@ -136,7 +136,7 @@ func (p *planner) mayDeclare(file string) bool {
 	}
 	text, ok := p.texts[file]
 	if !ok {
-		raw, read := p.content(file, maxLock)
+		raw, read := p.content(file, maxLock, &p.codeRead)
 		if !read {
 			return true
 		}
