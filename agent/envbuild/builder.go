@@ -70,20 +70,22 @@ func (b *builder) build(ctx context.Context) error {
 	if err := b.bootstrap(ctx); err != nil {
 		return err
 	}
-	switch b.Plan.Language {
-	case environment.R:
-		if err = b.buildR(ctx); err == nil && len(b.requirements(environment.Python)) > 0 {
-			err = b.buildPython(ctx)
-		}
-	case environment.Python:
-		if err = b.buildPython(ctx); err == nil && len(b.requirements(environment.R)) > 0 {
-			err = b.buildR(ctx)
-		}
-	default:
-		err = fmt.Errorf("the language %q is not supported", b.Plan.Language)
+	steps := map[environment.Ecosystem]func(context.Context) error{
+		environment.Python: b.buildPython,
+		environment.R:      b.buildR,
 	}
-	if err != nil {
+	if steps[b.Plan.Language] == nil {
+		return fmt.Errorf("the language %q is not supported", b.Plan.Language)
+	}
+	if err := steps[b.Plan.Language](ctx); err != nil {
 		return err
+	}
+	for language, step := range steps { // as for an R kernel in Jupyter, or reticulate
+		if language != b.Plan.Language && len(b.requirements(language)) > 0 {
+			if err := step(ctx); err != nil {
+				return err
+			}
+		}
 	}
 	return b.finish()
 }

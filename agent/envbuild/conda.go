@@ -19,7 +19,7 @@ type conda struct {
 	// downloadError is the last error of the relay.
 	downloadError atomic.Pointer[error]
 	installed     solution
-	// replaced has the normalized names of the installed packages that uv has replaced.
+	// replaced has the normalized names of the packages that uv provides instead.
 	replaced []string
 }
 
@@ -65,7 +65,7 @@ func (b *builder) micromamba(ctx context.Context, pins []string, args ...string)
 func (b *builder) install(ctx context.Context, s solution) error {
 	added := slices.DeleteFunc(slices.Clone(s), func(r record) bool {
 		_, ok := b.conda.installed.find(r.Name)
-		return ok
+		return ok || slices.Contains(b.conda.replaced, pythonName(r.Name))
 	})
 	if len(added) == 0 {
 		return nil

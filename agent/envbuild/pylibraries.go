@@ -51,9 +51,7 @@ func (p *python) addSystemLibraries(ctx context.Context) error {
 		if err != nil {
 			return p.explain(ctx, err)
 		}
-		// The interpreter's own Python packages can be uv's by now.
-		libraries := slices.DeleteFunc(slices.Clone(s), func(r record) bool { return s.needsPython(r.Name) })
-		if err := p.install(ctx, libraries); err != nil {
+		if err := p.install(ctx, s); err != nil {
 			return err
 		}
 	}

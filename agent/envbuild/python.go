@@ -8,7 +8,7 @@ import (
 	"regexp"
 	"slices"
 	"strings"
-	"sync/atomic"
+	"sync"
 
 	"github.com/kballard/go-shellquote"
 
@@ -23,8 +23,9 @@ type python struct {
 	version      string
 	requirements []*requirement
 	// conflict is what the solver has found between the requirements themselves. It is reported if uv fails, too.
-	conflict  *failure
-	indexDown atomic.Bool
+	conflict *failure
+	// unreachable has the indexes that have failed once.
+	unreachable sync.Map
 }
 
 // requirement is a Python requirement with its source.
@@ -40,8 +41,8 @@ func (r *requirement) spec() string {
 	return condaSpec(environment.Requirement{Name: r.conda, Version: r.Version, Range: r.Range})
 }
 
-// condaRange matches the ranges that mean the same to Conda and to Python.
-var condaRange = regexp.MustCompile(`^(\s*(==|!=|<=?|>=?|~=)\s*\d[\w.]*\*?\s*(,|$))*$`)
+// portableRange matches the ranges that mean the same to Conda and to Python.
+var portableRange = regexp.MustCompile(`^(\s*(==|!=|<=?|>=?|~=)\s*\d[\w.]*\*?\s*(,|$))*$`)
 
 func (b *builder) buildPython(ctx context.Context) error {
 	p := &python{builder: b, wanted: b.Plan.Interpreter}
@@ -54,7 +55,8 @@ func (b *builder) buildPython(ctx context.Context) error {
 	if err := p.installBinaries(ctx); err != nil {
 		return err
 	}
-	if b.Plan.Language == environment.Python && !inSeries(p.version, p.wanted.Version) {
+	if b.Plan.Language == environment.Python && !inSeries(p.version, p.wanted.Version) &&
+		(p.wanted.Pinned || b.Previous == nil || b.Previous.Version != p.version) {
 		b.note(environment.OtherInterpreter, "Python "+p.wanted.Version, "Python "+p.version)
 	}
 	if err := p.installExtras(ctx); err != nil {
@@ -79,7 +81,7 @@ func (p *python) applicable(ctx context.Context) (list []*requirement) {
 
 // binaryFor returns the Conda package that can stand for a requirement, or "".
 func (p *python) binaryFor(ctx context.Context, r environment.Requirement) string {
-	if r.URL != "" || r.Repository != "" || len(r.Hashes) > 0 || !condaRange.MatchString(r.Range) {
+	if r.URL != "" || r.Repository != "" || len(r.Hashes) > 0 || !portableRange.MatchString(r.Range) {
 		return ""
 	}
 	name := p.condaName(ctx, r.Name)
@@ -90,14 +92,13 @@ func (p *python) binaryFor(ctx context.Context, r environment.Requirement) strin
 	if r.Origin == environment.FromCode {
 		return name
 	}
-	// Another source would change the version, and the pip section of environment.yml asks for the index.
+	// Another source would change the version.
 	if slices.ContainsFunc(p.previous(environment.Python), func(former environment.Package) bool {
 		return former.Name == pythonName(r.Name) && sameVersion(former.Version, cmp.Or(r.Version, former.Version))
 	}) {
 		return ""
 	}
-	fromYAML := slices.Contains([]string{".yml", ".yaml"}, path.Ext(r.Origin))
-	if fromYAML && !p.hadBinary(name) && p.projectPage(ctx, r.Name) != "" {
+	if !p.hadBinary(name) && p.prefersIndex(ctx, r) {
 		return ""
 	}
 	return name
@@ -130,7 +131,8 @@ func (p *python) installBinaries(ctx context.Context) error {
 	p.note(environment.SkippedPackage, skipped...)
 	interpreter, _ := s.find("python")
 	p.version = interpreter.Version
-	return p.install(ctx, p.withoutOverridden(ctx, s))
+	p.omitOverridden(ctx, s)
+	return p.install(ctx, s)
 }
 
 // solveBinaries repeats the solver run only if its result changes the requirements.
@@ -239,20 +241,19 @@ func (p *python) revise(ctx context.Context, s solution) (changed bool) {
 	return changed
 }
 
-// withoutOverridden removes the dependencies that must come from uv, so that it verifies their hashes and versions.
-func (p *python) withoutOverridden(ctx context.Context, s solution) solution {
-	overridden := make(map[string]bool)
+// omitOverridden leaves out the dependencies that must come from uv, so that it verifies their hashes and versions.
+func (p *python) omitOverridden(ctx context.Context, s solution) {
 	for _, r := range p.requirements {
 		if r.conda != "" || r.Constraint {
 			continue
 		}
 		found, ok := s.find(p.condaName(ctx, r.Name))
-		if ok && s.needsPython(found.Name) && !p.declaredInConda(found.Name) && (r.URL+r.Repository != "" ||
-			len(r.Hashes) > 0 || r.Version != "" && !sameVersion(r.Version, found.Version)) {
-			overridden[found.Name] = true
+		_, installed := p.conda.installed.find(found.Name)
+		if ok && !installed && s.needsPython(found.Name) && !p.declaredInConda(found.Name) &&
+			(r.URL+r.Repository != "" || len(r.Hashes) > 0 || r.Version != "" && !sameVersion(r.Version, found.Version)) {
+			p.conda.replaced = append(p.conda.replaced, pythonName(found.Name))
 		}
 	}
-	return slices.DeleteFunc(slices.Clone(s), func(r record) bool { return overridden[r.Name] })
 }
 
 func (p *python) declaredInConda(name string) bool {
@@ -311,7 +312,8 @@ func (p *python) installAdded(ctx context.Context, added []*requirement) error {
 			r.conda = ""
 		}
 	}
-	return p.install(ctx, p.withoutOverridden(ctx, s))
+	p.omitOverridden(ctx, s)
+	return p.install(ctx, s)
 }
 
 func (p *python) exportImportPaths() error {

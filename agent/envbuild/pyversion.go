@@ -3,7 +3,6 @@ package envbuild
 import (
 	"cmp"
 	"context"
-	"io"
 	"regexp"
 	"slices"
 	"strconv"
@@ -22,8 +21,7 @@ const (
 	oldestForPins  = "3.7"
 	oldestForNames = "3.10"
 
-	maxProjectPage = 32 << 20
-	indexRequests  = 8
+	indexRequests = 8
 )
 
 var (
@@ -127,7 +125,7 @@ func (p *python) preferWheels(ctx context.Context) {
 	group.SetLimit(indexRequests)
 	for i, r := range pins {
 		group.Go(func() error {
-			wheels[i] = wheelsOf(p.projectPage(ctx, r.Name), r.Version)
+			wheels[i] = wheelsOf(p.projectPage(ctx, p.defaultIndex(), r.Name), r.Version)
 			return nil
 		})
 	}
@@ -146,26 +144,6 @@ func (p *python) preferWheels(ctx context.Context) {
 			p.version = minor
 		}
 	}
-}
-
-// projectPage returns the default index's list of files, or "". uv reports the errors.
-func (p *python) projectPage(ctx context.Context, name string) string {
-	if p.indexDown.Load() {
-		return ""
-	}
-	ctx, cancel := context.WithTimeout(ctx, probeTimeout)
-	defer cancel()
-	response, err := p.get(ctx, defaultIndex(), "/"+pythonName(name)+"/", nil)
-	if err != nil {
-		p.indexDown.Store(true)
-		return ""
-	}
-	defer response.Body.Close()
-	if response.StatusCode >= 300 {
-		return ""
-	}
-	page, _ := io.ReadAll(io.LimitReader(response.Body, maxProjectPage))
-	return string(page)
 }
 
 // wheel has the tags of a wheel for this platform.

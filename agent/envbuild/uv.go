@@ -26,21 +26,6 @@ var uv = tool{"uv", map[string]toolFile{
 		"76390f60954f8e4bf57d0392dc238ff17bb28fe6a3ed7c09999d83934a4a9a20"},
 }}
 
-func defaultIndex() repository {
-	return mirrorOr(environment.PythonIndexVariable, "https://pypi.org/simple", environment.PythonIndexSetting)
-}
-
-// indexes returns the folder's indexes, and the site's in place of PyPI.
-func (p *python) indexes() (list []repository) {
-	for _, r := range p.Plan.Repositories {
-		if u, err := url.Parse(r.URL); r.Ecosystem == environment.Python && err == nil &&
-			u.Host != "pypi.org" && u.Host != "pypi.python.org" {
-			list = append(list, repository{url: strings.TrimRight(r.URL, "/")})
-		}
-	}
-	return append(list, defaultIndex())
-}
-
 // uvRun is the input of "uv pip install".
 type uvRun struct {
 	requirements, constraints, excluded []string
@@ -127,7 +112,7 @@ func (p *python) line(r *requirement) (string, error) {
 		}
 		location = (&url.URL{Scheme: "file", Path: file}).String()
 	}
-	if r.Name == "" {
+	if r.Unnamed {
 		line = location
 	} else if location != "" {
 		line += " @ " + location
@@ -151,7 +136,7 @@ func (p *python) withFormerCommit(location string) string {
 	return location
 }
 
-// installWithUV repeats the installation as long as a tool or another version of a former package can help.
+// installWithUV uses an index only if it must.
 func (p *python) installWithUV(ctx context.Context, run *uvRun) error {
 	if slices.ContainsFunc(run.requirements, func(line string) bool { return strings.Contains(line, "git+") }) {
 		if err := p.addTools(ctx, run, "git"); err != nil {
@@ -163,6 +148,39 @@ func (p *python) installWithUV(ctx context.Context, run *uvRun) error {
 	if !slices.ContainsFunc(p.requirements, fromIndex) && p.tryUV(ctx, run, "--no-index") {
 		return nil
 	}
+	if err := p.installFromNamedIndexes(ctx, run); err != nil {
+		return err
+	}
+	return p.retryUV(ctx, run)
+}
+
+// installFromNamedIndexes comes first, because a requirements file cannot bind a package to an index.
+func (p *python) installFromNamedIndexes(ctx context.Context, run *uvRun) error {
+	for _, index := range p.Plan.Repositories {
+		part := *run
+		part.requirements, part.args = nil, append([]string{"--no-deps"}, run.args...)
+		part.env = append([]string{"UV_INDEX=", "UV_DEFAULT_INDEX=" + index.URL}, run.env...)
+		for _, r := range p.requirements {
+			if index.Ecosystem == environment.Python && r.Repository != "" && r.Repository == index.Name {
+				line, err := p.line(r)
+				if err != nil {
+					return err
+				}
+				part.requirements = append(part.requirements, line)
+			}
+		}
+		if len(part.requirements) > 0 {
+			if err := p.retryUV(ctx, &part); err != nil {
+				return err
+			}
+			run.tools = part.tools
+		}
+	}
+	return nil
+}
+
+// retryUV repeats an installation as long as a tool or another version of a former package can help.
+func (p *python) retryUV(ctx context.Context, run *uvRun) error {
 	for {
 		cmd, err := p.uv(ctx, run, "--index-strategy", "unsafe-first-match")
 		if err != nil {
@@ -210,8 +228,6 @@ func (p *python) addCompilers(ctx context.Context, run *uvRun) error {
 	if r, ok := p.conda.installed.find("libgcc"); ok {
 		version = " <=" + r.Version
 	}
-	run.env = append(run.env, "CPATH="+prefix+"/include", "LIBRARY_PATH="+prefix+"/lib",
-		"PKG_CONFIG_PATH="+prefix+"/lib/pkgconfig", "LDFLAGS=-Wl,-rpath,"+prefix+"/lib")
 	return p.addTools(ctx, run, "gcc"+version, "gxx", "make", "pkg-config")
 }
 
@@ -245,13 +261,12 @@ func (p *python) uv(ctx context.Context, run *uvRun, more ...string) (*exec.Cmd,
 		}
 		args = append(args, "--"+flag, file)
 	}
-	var own []string
-	indexes := p.indexes()
-	for _, r := range indexes[:len(indexes)-1] {
-		own = append(own, r.url)
+	for _, r := range p.ownIndexes(environment.FindLinks) {
+		args = append(args, "--find-links", r.url)
 	}
-	env := append([]string{"UV_INDEX=" + strings.Join(own, " "), "UV_DEFAULT_INDEX=" + defaultIndex().url,
+	env := append([]string{"UV_INDEX=" + urlsOf(p.ownIndexes("")), "UV_DEFAULT_INDEX=" + p.defaultIndex().url,
 		"PATH=" + strings.Join(append(slices.Clone(run.tools), os.Getenv("PATH")), ":"),
+		"CPATH=" + prefix + "/include", "LIBRARY_PATH=" + prefix + "/lib", "PKG_CONFIG_PATH=" + prefix + "/lib/pkgconfig",
 		"UV_NO_WRAP=1", "UV_HTTP_RETRIES=1", "UV_HTTP_TIMEOUT=120", "UV_PYTHON_DOWNLOADS=never"}, run.env...)
 	return p.activated(ctx, env, args...), nil
 }

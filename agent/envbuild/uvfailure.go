@@ -87,7 +87,7 @@ func (p *python) downloadFailure(ctx context.Context, output, name string) error
 // mentioned returns the requirements that uv's output names.
 func (p *python) mentioned(output string) (list []string) {
 	for _, r := range p.requirements {
-		if r.Name != "" && mentions(output, r.Name) {
+		if mentions(output, r.Name) {
 			list = append(list, r.String())
 		}
 	}

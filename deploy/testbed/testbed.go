@@ -50,6 +50,14 @@ var build = sync.OnceValues(func() (string, error) {
 	return buildAs("kiosc")
 })
 
+// Binary returns the path of the kiosc binary.
+func Binary(t testing.TB) string {
+	t.Helper()
+	binary, err := build()
+	require.NoError(t, err)
+	return binary
+}
+
 // buildAs makes the program in a file of that name, which is kept for this checkout of the source: for the next package
 // and the next run it is linked again only where something has changed.
 func buildAs(name string, flags ...string) (binary string, err error) {
