@@ -15,6 +15,7 @@ import (
 	"kiosc/cluster/msg"
 	"kiosc/cluster/spec"
 	"kiosc/manager/service/deploy"
+	"kiosc/manager/service/templates"
 )
 
 const deployPath = "/containers/deploy/"
@@ -25,6 +26,7 @@ func (ui *UI) registerDeploy(app *fiber.App) {
 	app.Post(deployPath+":project<guid>", ui.page(ui.deploy))
 	app.Get(codePath+":container", ui.page(ui.showCode))
 	app.Get(codePath+":container/download", ui.page(ui.downloadCode))
+	app.Get(packagesPath+":container", ui.page(ui.showPackages))
 }
 
 func (ui *UI) deploy(v *request) error {
@@ -44,21 +46,24 @@ func (ui *UI) deployFrom(v *request, project string, value func(name string) str
 	if err := ui.svc.Bundles.MayUpload(v.Actor, project); err != nil {
 		return err
 	}
+	value = withCandidate(value)
 	in := deploy.Input{
-		Container:    value("container"),
-		Title:        value("title"),
-		DefaultTitle: value("name"),
-		Bundle:       value("bundle"),
-		Runtime:      value("runtime"),
-		Config:       value("config"),
-		DryRun:       true,
+		UpdatePackages: value("update_packages") != "",
+		Container:      value("container"),
+		Title:          value("title"),
+		DefaultTitle:   value("name"),
+		Bundle:         value("bundle"),
+		Runtime:        value("runtime"),
+		Config:         value("config"),
+		DryRun:         true,
 	}
 	if file := strings.TrimSpace(value("main_file")); file != "" {
 		text, _ := json.Marshal(file) // a string always encodes
 		in.Settings = map[string]json.RawMessage{"main_file": text}
 	}
 	plan, problem := ui.svc.Deploy.Deploy(v.UserContext(), v.Actor, project, in)
-	if problem == nil && value("reviewed") == cmp.Or(plan.Container, newApp) {
+	previews := value("preview") != "" || value("candidate") != "" // the user has not seen this plan
+	if problem == nil && !previews && value("reviewed") == cmp.Or(plan.Container, newApp) {
 		in.DryRun = false
 		var done deploy.Result
 		if done, problem = ui.svc.Deploy.Deploy(v.UserContext(), v.Actor, project, in); problem == nil {
@@ -73,7 +78,7 @@ func (ui *UI) deployFrom(v *request, project string, value func(name string) str
 	case err != nil:
 		return err
 	case problem != nil:
-		return p.refused(v.Ctx, hiddenAsMessage(problem))
+		return p.refuse(v.Ctx, problem)
 	}
 	return render(v.Ctx, fiber.StatusOK, p)
 }
@@ -100,8 +105,8 @@ func hiddenAsMessage(err error) error {
 var carriedFields = []string{"bundle", "name", "container", deploy.FieldConfig, "skipped"}
 
 func (ui *UI) deployForm(v *request, project string, value func(string) string, plan *deploy.Result,
-	problem error) (p formPage, err error) {
-	p = formPage{
+	problem error) (p deployPage, err error) {
+	p.formPage = formPage{
 		frame:  ui.frame(v, "Deploy"),
 		Action: deployPath + project,
 		Submit: "Deploy",
@@ -118,7 +123,7 @@ func (ui *UI) deployForm(v *request, project string, value func(string) string, 
 			p.Lost = append(p.Lost, msg.Verbatim(strings.TrimSpace(line)))
 		}
 	}
-	if p.Warning = msg.Join(" ", plan.Warnings...); plan.Container != "" {
+	if p.Warnings, p.Notes = plan.Warnings, plan.Notes; plan.Container != "" {
 		p.Submit, p.Warning = "Update app", updateWarning(plan)
 	}
 	for _, name := range carriedFields {
@@ -132,20 +137,46 @@ func (ui *UI) deployForm(v *request, project string, value func(string) string, 
 		p.Fields = append(p.Fields, field{Name: "title", Label: "Title", Required: true, Max: spec.MaxTitle,
 			Value: cmp.Or(value("title"), plan.Spec.Title, value("name"))})
 	}
-	runtime, err := ui.runtimeField(v, project, value("runtime"), plan, problem)
-	p.Fields = append(p.Fields, runtime)
-	invalid, _ := errors.AsType[*fault.Error](problem)
-	if value("main_file") != "" || invalid != nil && len(invalid.Fields["main_file"]) > 0 {
-		p.Fields = append(p.Fields, field{Name: "main_file", Label: "Main file", Value: value("main_file"),
-			Max: spec.MaxPath, Help: "The file that starts the app, such as app.py."})
+	all, err := ui.svc.Templates.Runtimes(v.Actor, project)
+	titles := make(map[string]string)
+	for _, r := range all {
+		titles[r.Name] = r.Title
 	}
+	if p.Plan, p.Candidates = planRows(plan, titles), candidateRows(problem, titles); len(p.Candidates) > 0 {
+		p.Submit = "Continue"
+	}
+	p.Fields = append(p.Fields, runtimeField(all, value("runtime"), plan, problem))
+	p.Fields = append(p.Fields, planFields(value, plan, problem)...)
 	return p, err
+}
+
+// planFields returns the main file and the package update, if they apply.
+func planFields(value func(string) string, plan *deploy.Result, problem error) (fields []field) {
+	if value("main_file") != "" || plan.Spec.MainFile != "" || problem != nil {
+		fields = append(fields, field{
+			Name:  "main_file",
+			Label: "Main file",
+			Value: value("main_file"),
+			Max:   spec.MaxPath,
+			Help:  "Optional file that starts the app, such as app.py.",
+		})
+	}
+	if value("update_packages") != "" || plan.Container != "" && plan.Spec.Installs() {
+		fields = append(fields, field{
+			Name:  "update_packages",
+			Label: "Update packages",
+			Kind:  "check",
+			Value: value("update_packages"),
+			Help:  "Installs the newest packages that the folder allows, instead of keeping their versions.",
+		})
+	}
+	return fields
 }
 
 func updateWarning(plan *deploy.Result) msg.Text {
 	var changed []msg.Text
 	for _, d := range plan.Differences {
-		if d.Field != "bundle" && !slices.Contains(changed, d.Label) {
+		if d.Field != spec.FieldBundle && d.Field != spec.FieldPackagesUpdated && !slices.Contains(changed, d.Label) {
 			changed = append(changed, d.Label)
 		}
 	}
@@ -153,14 +184,13 @@ func updateWarning(plan *deploy.Result) msg.Text {
 	if len(changed) > 0 {
 		text = msg.Join(" ", text, msg.New("These settings change too: %s.", msg.Join(", ", changed...)))
 	}
-	return msg.Join(" ", append([]msg.Text{text}, plan.Warnings...)...)
+	return text
 }
 
 // runtimeField leaves the choice to the service by default, which follows kiosc.yaml and an existing app's runtime.
-func (ui *UI) runtimeField(v *request, project, chosen string, plan *deploy.Result, problem error) (field, error) {
+func runtimeField(all []templates.Runtime, chosen string, plan *deploy.Result, problem error) field {
 	f := field{Name: "runtime", Label: "Runtime", Kind: "select", Value: chosen, Options: []option{{"", "Automatic"}},
 		Help: "The runtime provides the image and the command that run the code."}
-	all, err := ui.svc.Templates.Runtimes(v.Actor, project)
 	for _, r := range all {
 		if f.Options = append(f.Options, option{r.Name, msg.Verbatim(r.Title)}); chosen == "" && r.Name == plan.Runtime {
 			f.Options[0].Label = msg.New("Automatic: %s", r.Title)
@@ -169,5 +199,5 @@ func (ui *UI) runtimeField(v *request, project, chosen string, plan *deploy.Resu
 	if _, undecided := errors.AsType[*deploy.RuntimeError](problem); undecided {
 		f.Options[0].Label = "Select a runtime."
 	}
-	return f, err
+	return f
 }

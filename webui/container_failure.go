@@ -29,6 +29,8 @@ type alerts struct {
 	// Deployment is a failed one from which the app has recovered. Deploying describes a pending one.
 	Deployment *problem
 	Deploying  msg.Text
+	// Build has the warnings about the installed packages.
+	Build []msg.Text
 	// Fixed replaces Problem if the settings have changed since the failure.
 	Fixed bool
 	// Notice is about the Docker host, or says why the app cannot be started.
@@ -211,6 +213,7 @@ func (ui *UI) detailState(l locale.Language, a auth.Actor, view apps.ContainerVi
 	if loading {
 		err = detailTemplate.part(&html, l, "problem", loadingProblem(view, all))
 	} else {
+		all.Build = ui.buildWarnings(a, view)
 		err = detailTemplate.part(&html, l, "alerts", all)
 	}
 	s.Failure = html.String()

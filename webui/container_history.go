@@ -37,6 +37,8 @@ type versionRow struct {
 	// Failed and Automatic are as in state.Revision. Code is the short digest of the bundle, if there is one.
 	Failed, Automatic bool
 	Code              string
+	// Installed means that the revision has dependencies.
+	Installed bool
 	// From and To mark the compared revisions.
 	From, To bool
 }
@@ -128,6 +130,7 @@ func (ui *UI) versionRows(view apps.ContainerView, all apps.History) (rows []ver
 			Failed:     r.Failed,
 			Automatic:  r.Automatic,
 			Code:       human.ID(r.Bundle),
+			Installed:  r.Dependencies != "",
 			CanRestore: i > 0 && view.Rights[auth.EditContainer],
 		})
 	}

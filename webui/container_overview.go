@@ -33,11 +33,12 @@ type detailPage struct {
 	Blocked     blockedList
 	Events      []eventRow
 	// Frozen is set for a published version.
-	Frozen *versionPart
+	Frozen   *versionPart
+	Packages packageList
 }
 
 var detailTemplate = parse("detail.html", "detail_frame.html", "problem.html", "usage.html", "events.html",
-	"published_parts.html", "network_parts.html")
+	"published_parts.html", "network_parts.html", "package_parts.html")
 
 // Render writes the page.
 func (p detailPage) Render(w io.Writer) error { return detailTemplate.Execute(w, p) }
@@ -74,11 +75,17 @@ func (ui *UI) detail(v *request) error {
 	if p.Alerts, err = ui.alertsOf(v.Actor, view); err != nil {
 		return err
 	}
+	p.Alerts.Build = ui.buildWarnings(v.Actor, view)
 	if p.Controls.CanOpen {
 		p.Address = cmp.Or(ui.opts.Site, v.BaseURL()) + sharedPath(&view)
 	}
 	if view.Page().Version != nil {
 		if err := cmp.Or(ui.withdrawal(v.Ctx, view.ID), ui.addVersion(v, &p)); err != nil {
+			return err
+		}
+	}
+	if view.Page().Version != nil && p.CanViewLogs {
+		if p.Packages, err = ui.packageList(v, view.Container.ID, 0); err != nil {
 			return err
 		}
 	}

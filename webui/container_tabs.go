@@ -28,6 +28,7 @@ func appTabs(page apps.PageView, id, here string) (tabs []appTab) {
 		{"Overview", detailPath, true},
 		{"Logs", logsPath, page.LogsTab},
 		{"Code", codePath, page.CodeTab},
+		{"Packages", packagesPath, page.PackagesTab},
 		{"Instances", instancesPath, page.InstancesTab},
 		{"Volumes", appVolumesPath, page.VolumesTab},
 		{"Revisions", revisionsPath, page.RevisionsTab},

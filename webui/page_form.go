@@ -56,9 +56,18 @@ func (p *formPage) value(name string) string {
 
 // refused shows the form again with what was wrong, or returns an error that has a page of its own.
 func (p *formPage) refused(c *fiber.Ctx, err error) error {
-	status, fields, message, show := formError(c, err)
+	status, show := p.explain(c, err)
 	if !show {
 		return err
+	}
+	return render(c, status, p)
+}
+
+// explain puts an error into the form, unless it needs an error page.
+func (p *formPage) explain(c *fiber.Ctx, err error) (status int, show bool) {
+	status, fields, message, show := formError(c, err)
+	if !show {
+		return status, false
 	}
 	p.Error = message
 	for i := range p.Fields {
@@ -68,5 +77,5 @@ func (p *formPage) refused(c *fiber.Ctx, err error) error {
 	for _, texts := range fields { // of fields that the form doesn't have
 		p.Error = msg.New("%s %s", p.Error, msg.Join(" ", texts...))
 	}
-	return render(c, status, p)
+	return status, true
 }

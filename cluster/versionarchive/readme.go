@@ -11,6 +11,7 @@ import (
 	"time"
 	"unicode"
 
+	"kiosc/cluster/environment"
 	"kiosc/cluster/spec"
 )
 
@@ -21,7 +22,7 @@ var readmeTemplate = template.Must(template.New("").Funcs(template.FuncMap{"sh":
 	Parse(readmeText))
 
 // readme is in English on every site, because it is written for the readers of a data repository.
-func readme(m *Metadata, s *spec.Spec, p Process) []byte {
+func readme(m *Metadata, s *spec.Spec, p Process, packages *environment.Frozen) []byte {
 	scheme := "http"
 	if s.Protocol == spec.HTTPS {
 		scheme = "https"
@@ -43,6 +44,7 @@ func readme(m *Metadata, s *spec.Spec, p Process) []byte {
 		"URL":        scheme + "://localhost:8080/" + strings.TrimPrefix(s.Path, "/"),
 		"Omitted":    omitted,
 		"Command":    p.Command,
+		"Packages":   packages,
 	})
 	return out.Bytes()
 }

@@ -14,6 +14,7 @@ import (
 	v1 "github.com/google/go-containerregistry/pkg/v1"
 	"github.com/google/go-containerregistry/pkg/v1/types"
 
+	"kiosc/cluster/environment"
 	"kiosc/cluster/oci"
 	"kiosc/cluster/spec"
 )
@@ -40,6 +41,8 @@ type Content struct {
 	// Code, Dependencies and Volumes are tar streams with relative paths. Volumes match Metadata.Volumes.
 	Code, Dependencies Source
 	Volumes            []Source
+	// Packages lists the content of Dependencies. It is optional.
+	Packages *environment.Frozen
 	// Files match Metadata.Files. If there are any, FileProcess must serve FileRoot on FileServer, at port 8080.
 	Files       []Source
 	FileServer  Base
@@ -92,7 +95,13 @@ func Write(w io.Writer, c Content) error {
 		describes: oci.BlobOf(document.Bytes()).Digest, written: make(map[string]bool)}
 	steps := []func() error{
 		func() error { return a.file(metadataFile, document.Bytes()) },
-		func() error { return a.file("README.md", readme(m, &settings, c.Process)) },
+		func() error { return a.file("README.md", readme(m, &settings, c.Process, c.Packages)) },
+		func() error {
+			if c.Packages == nil {
+				return nil
+			}
+			return a.file(packagesFile, packageTable(c.Packages))
+		},
 		func() error { return a.file("oci-layout", []byte(`{"imageLayoutVersion":"1.0.0"}`)) },
 		func() error { return a.blob(c.Runtime.Config) },
 		func() error { return a.image(m.imageName(), c.Runtime, c.Process, c.layers(&settings)) },

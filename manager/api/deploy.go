@@ -23,6 +23,7 @@ import (
 )
 
 func (a *API) registerDeploy(api fiber.Router) {
+	a.registerPackages(api)
 	a.route(api, "/deploy/:project<guid>", containerMedia, methods{fiber.MethodPost: answer(a.deploy)}).
 		post(about{
 			summary: "Create or update a container from an uploaded bundle, and start it",

@@ -3,12 +3,10 @@ package api
 import (
 	"cmp"
 	"slices"
-	"strconv"
 	"strings"
 
 	"github.com/gofiber/fiber/v2"
 
-	"kiosc/cluster/fault"
 	"kiosc/manager/auth"
 	"kiosc/manager/client"
 	"kiosc/manager/service/versions"
@@ -128,10 +126,8 @@ func (a *API) showVersion(c *fiber.Ctx, actor auth.Actor) (out client.PublishedV
 
 func (a *API) planVersion(c *fiber.Ctx, actor auth.Actor) (out client.VersionPlan, err error) {
 	in := versions.Input{Name: c.Query("name")}
-	if text := c.Query("revision"); text != "" {
-		if in.Revision, err = strconv.ParseUint(text, 10, 63); err != nil || in.Revision == 0 {
-			return out, fault.Field("revision", "Enter a revision number of 1 or higher.")
-		}
+	if in.Revision, err = queriedRevision(c); err != nil {
+		return out, err
 	}
 	p, err := a.service.Versions.Plan(actor, id(c, "container"), in)
 	return client.VersionPlan{Revision: p.Revision, VersionContents: asContents(p.Contents)}, err

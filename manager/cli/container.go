@@ -15,7 +15,7 @@ func newContainer() *cobra.Command {
 	cmd := &cobra.Command{Use: "container", Short: "Manage containers"}
 	addCommands(cmd, userGroup, newContainerList(), newContainerShow(), newContainerCreate(), newContainerUpdate(),
 		newContainerLogs(), newContainerInstances(), newContainerHistory(), newContainerRollback(),
-		newContainerOpen(), newContainerMove(), newContainerDownload())
+		newContainerOpen(), newContainerMove(), newContainerDownload(), newContainerPackages())
 	addCommands(cmd, userGroup, newContainerPublish(), newContainerVersions(), newContainerWithdraw())
 	addCommands(cmd, userGroup, newContainerExport(), newContainerImport())
 	addCommands(cmd, userGroup, newMakePublic(), newMakePrivate())

@@ -26,12 +26,10 @@ func newContainerDownload() *cobra.Command {
 		Example: "  kiosc container download Mice/App\n  kiosc container download Mice/App 3 -o app.zip",
 		Args:    cobra.RangeArgs(1, 2),
 	}
-	cmd.RunE = func(cmd *cobra.Command, args []string) (err error) {
-		var number uint64
-		if len(args) == 2 {
-			if number, err = strconv.ParseUint(args[1], 10, 63); err != nil || number == 0 {
-				return wrongUsage(fmt.Sprintf("%q is not a revision number; see \"kiosc container history\"", args[1]))
-			}
+	cmd.RunE = func(cmd *cobra.Command, args []string) error {
+		number, err := revisionArgument(args)
+		if err != nil {
+			return err
 		}
 		return c.downloadCode(cmd, args[0], number, output)
 	}
@@ -39,6 +37,18 @@ func newContainerDownload() *cobra.Command {
 	c.add(cmd)
 	complete(cmd, c)
 	return cmd
+}
+
+// revisionArgument returns the optional second argument, or 0.
+func revisionArgument(args []string) (uint64, error) {
+	if len(args) < 2 {
+		return 0, nil
+	}
+	number, err := strconv.ParseUint(args[1], 10, 63)
+	if err != nil || number == 0 {
+		return 0, wrongUsage(fmt.Sprintf("%q is not a revision number; see \"kiosc container history\"", args[1]))
+	}
+	return number, nil
 }
 
 func (c *connection) downloadCode(cmd *cobra.Command, name string, number uint64, output string) error {

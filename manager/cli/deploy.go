@@ -148,8 +148,27 @@ func (d *deployment) run(cmd *cobra.Command, wait *waiting) error {
 		if err := follower.await(limited, done); err != nil {
 			return err
 		}
+		d.reportPackages(ctx, &done)
 	}
 	return d.print(cmd, raw, &done, plan, func(w io.Writer) { fmt.Fprintln(w, orEmpty(done.URL)) })
+}
+
+// reportPackages adds the build's warnings. The app is running, so a list that is unavailable is no failure.
+func (d *deployment) reportPackages(ctx context.Context, done *client.Deployment) {
+	if done.Dependencies == nil {
+		return
+	}
+	list, err := d.Packages(ctx, *done.Container, *done.Revision)
+	if err != nil {
+		d.warn("the package list could not be read: " + err.Error())
+	} else if list.Recorded {
+		fmt.Fprintf(d.log, "It has %s; see \"kiosc container packages %s\".\n", environmentInBrief(list),
+			*done.Container)
+	}
+	for _, warning := range list.Warnings {
+		d.warn(warning)
+	}
+	done.Warnings = append(done.Warnings, list.Warnings...)
 }
 
 // chooseAndPreview asks the user if several apps fit the folder.

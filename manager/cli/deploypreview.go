@@ -72,7 +72,7 @@ func settingLines(d client.Deployment, index bundle.Index) (lines []string) {
 				launcher = append(launcher, s.Field)
 			}
 		case s.Field == "lock_file" && (s.FromRuntime || d.Created) && !hasFile(index, cmp.Or(s.After, s.Before)):
-		case s.Field == "packages_updated":
+		case s.Field == spec.FieldPackagesUpdated:
 			lines = append(lines, "packages: the newest that the folder allows")
 		case d.Created:
 			lines = append(lines, name+": "+shown(s.After))

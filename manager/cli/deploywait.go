@@ -123,12 +123,18 @@ func (f *follower) printStatus(now client.Container) {
 	}
 }
 
+// shortLog is the number of lines after which the cause is repeated, so that it stays in view.
+const shortLog = 5
+
 func deploymentFailure(id string, status *client.DeploymentStatus) error {
 	var text strings.Builder
 	fmt.Fprintf(&text, "the deployment failed: %s\n", cmp.Or(plain(orEmpty(status.Reason)), "the app did not respond."))
 	if len(status.Log) > 0 {
 		lines := strings.Join(status.Log, "\n  ")
 		fmt.Fprintf(&text, "\nLast log lines of revision %d:\n  %s\n\n", status.Revision, lines)
+	}
+	if len(status.Log) > shortLog && status.Reason != nil {
+		fmt.Fprintf(&text, "Cause: %s\n", plain(*status.Reason))
 	}
 	switch {
 	case status.Serving != nil && status.Restored != nil:

@@ -243,6 +243,7 @@ func fillForLayout(k *testbed.Kiosc, b *browser) []string {
 		"/containers/proxy/" + project + "/", // the proxy's own error page
 		"/containers/create/" + project + "?blank=true",
 		"/containers/delete/" + last, "/containers/history/" + last, "/containers/picture/" + last,
+		"/containers/packages/" + last,
 		"/kioscadmin/data-mounts/update/reference-genomes", "/containers/versions/" + running,
 		"/containers/publish/" + running, "/containers/published/" + project, "/containers/detail/" + version,
 		"/containers/share/" + version, "/containers/withdraw/" + version, "/operations/detail/" + version,

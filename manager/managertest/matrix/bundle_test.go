@@ -88,4 +88,15 @@ var bundleOperations = []operation{
 		sees:  auth.ViewContainer,
 		pages: []string{"GET /containers/code/{deployed}", "GET /containers/code/{deployed}/download"},
 	},
+	{
+		name:  "list the packages of a revision",
+		right: auth.ViewLogs,
+		sees:  auth.ViewContainer,
+		call: func(c *cell, a auth.Actor) error {
+			_, err := c.Service.Deploy.Packages(c.ctx, a, c.id("deployed"), 0)
+			return err
+		},
+		rest:  []string{"GET /containers/api/packages/{deployed}"},
+		pages: []string{"GET /containers/packages/{deployed}"},
+	},
 }

@@ -19,7 +19,7 @@ type PageView struct {
 	// ShowsHistory means that the user may compare the revisions, which a published version has, too.
 	ShowsHistory bool
 
-	LogsTab, CodeTab, InstancesTab, VolumesTab, RevisionsTab, VersionsTab bool
+	LogsTab, CodeTab, PackagesTab, InstancesTab, VolumesTab, RevisionsTab, VersionsTab bool
 
 	CanShare, CanCopy, CanMakeTemplate, CanMove, CanWithdraw bool
 	// CanEdit means that the user may change the settings or deploy code.
@@ -40,6 +40,7 @@ func (v *ContainerView) Page() PageView {
 
 		LogsTab:      may[auth.ViewLogs],
 		CodeTab:      inspects && settings.IsRuntime(),
+		PackagesTab:  inspects && !frozen && settings.Installs(),
 		InstancesTab: inspects,
 		VolumesTab:   !frozen && (len(settings.Volumes)+len(settings.DataMounts) > 0 || may[auth.EditContainer]),
 		RevisionsTab: inspects && !frozen,

@@ -5,6 +5,7 @@
 //   - All input is validated before anything changes, and a dry run validates the same way.
 //   - If code and settings are unchanged and the app runs, nothing is written.
 //   - A setting changes only if the deployment specifies it, a new runtime has it, or the instance mode requires it.
+//   - An existing app changes its variant only if the user specifies an image setting or updates the packages.
 //   - kiosc.yaml is never stored or logged, and no result contains a secret value.
 package deploy
 
@@ -42,6 +43,7 @@ type Config struct {
 type Service struct {
 	cfg   Config
 	store *state.Store
+	cache noteCache
 }
 
 // New returns a Service.

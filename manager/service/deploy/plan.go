@@ -193,7 +193,10 @@ func (s *Service) define(ctx context.Context, p *plan) (apps.ContainerInput, err
 	if err := s.chooseMainFile(ctx, p, &in.Spec); err != nil {
 		return in, err
 	}
-	return in, s.chooseVariant(p, &in.Spec, variants)
+	if err := s.chooseVariant(p, &in.Spec, variants); err != nil {
+		return in, err
+	}
+	return in, s.markUpdate(p, &in.Spec)
 }
 
 // fitInstances adapts the instance settings that the user has not specified. A shared app gets a replica, and with it

@@ -146,15 +146,16 @@ func (s *Service) obstacle(project string, v *variants) (reason msg.Text, err er
 			reason = cmp.Or(reason, settings.CannotBuild(environment.Ecosystem(ecosystem), policy))
 		}
 		allowed, unreadable := tx.ImageAllowed(v.built.Image())
+		upgraded, unknown := tx.HostsBuildEnvironments()
 		switch {
 		case reason != "":
-		case tx.FeatureLevel() < state.Level7:
+		case !upgraded:
 			reason = "Some managers or Docker hosts run an earlier release. Ask an administrator to upgrade them."
 		case !allowed:
 			reason = msg.New("The base image %s is not allowed on this site. Ask an administrator to allow it.",
 				v.built.Image())
 		}
-		return errors.Join(err, unreadable)
+		return errors.Join(err, unreadable, unknown)
 	})
 	return reason, err
 }

@@ -81,6 +81,7 @@ func (s *Service) archiveContent(ctx context.Context, v *View) (c versionarchive
 	}
 	var image state.ArchivedImage
 	var blobs []oci.Blob
+	var dependencies state.Bundle
 	err = s.store.View(func(tx *state.Tx) error {
 		r, _, err := tx.Revision(v.ID, v.Container.Revision)
 		source := func(id string) versionarchive.Source {
@@ -96,6 +97,9 @@ func (s *Service) archiveContent(ctx context.Context, v *View) (c versionarchive
 			return func() io.ReadCloser { return s.cfg.Bundles.Open(ctx, b.Parts...) }
 		}
 		c.Code, c.Dependencies = source(settings.Bundle), source(r.Dependencies)
+		if err == nil {
+			dependencies, _, err = tx.Bundle(v.Project, r.Dependencies)
+		}
 		for _, volume := range frozen.Volumes {
 			c.Volumes = append(c.Volumes, source(volume.Bundle))
 		}
@@ -114,6 +118,11 @@ func (s *Service) archiveContent(ctx context.Context, v *View) (c versionarchive
 	}
 	if complete, err := s.cfg.Bundles.Complete(ctx, &state.Bundle{Parts: blobs}); err != nil || !complete {
 		return c, cmp.Or[error](err, errLost)
+	}
+	if list, ok, err := s.cfg.Bundles.Frozen(ctx, &dependencies); err != nil {
+		return c, err
+	} else if ok {
+		c.Packages = &list
 	}
 	if c.Runtime, err = s.runtime(ctx, settings.Image(), &image); err != nil || len(frozen.Files) == 0 {
 		return c, err

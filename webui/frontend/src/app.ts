@@ -49,6 +49,7 @@ if (!document.querySelector("[role=search]")) {
     if (table.tBodies[0].rows.length >= least && !table.querySelector("tbody[data-rows]")) startSort(table);
   }
 }
+for (const table of document.querySelectorAll<HTMLTableElement>("table[data-find]")) startFind(table);
 const projects = document.querySelector<HTMLTableSectionElement>("tbody[data-folds]");
 if (projects) startFold(projects);
 startNotices();
