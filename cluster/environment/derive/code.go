@@ -45,8 +45,8 @@ func (p *planner) code(file string) code {
 		return c
 	}
 	if !ok || err != nil {
-		p.warnAbout(environment.FromCode, file, "These files were not searched for packages, because they are damaged, "+
-			"too large or too many. Declare their packages in a dependency file.")
+		p.warnAbout(environment.FromCode, file, "These files were not searched for packages, because they are "+
+			"damaged, too large or too many. Declare their packages in a dependency file.")
 	}
 	p.codes[file] = c
 	return c
@@ -173,10 +173,16 @@ func (p *planner) addFromCode() {
 		return
 	}
 	p.addInferred(environment.Python, p.scanPython(files))
-	if slices.ContainsFunc(files, func(file string) bool { return p.code(file).rKernel }) {
+	// As on Binder, install.R asks for R even before there is a notebook for it.
+	if p.main == "" && p.nearest("install.R") != "" ||
+		slices.ContainsFunc(files, func(file string) bool { return p.code(file).rKernel }) {
 		p.readDeclarations(environment.R)
+		if file := p.nearest("runtime.txt"); file != "" && !p.settled[file] {
+			p.readVersionFile(file)
+		}
 		if !p.installs(environment.R, "IRkernel") {
-			p.add(position{file: environment.FromRuntime}, environment.Requirement{Ecosystem: environment.R, Name: "IRkernel"})
+			p.add(position{file: environment.FromRuntime}, environment.Requirement{Ecosystem: environment.R,
+				Name: "IRkernel"})
 		}
 		p.addInferred(environment.R, p.scanR(files))
 	}
@@ -197,15 +203,15 @@ func (p *planner) addInferred(language environment.Ecosystem, packages map[strin
 			p.warnAbout(file, name, "The code uses these packages, but the file does not list them, so they are not "+
 				"installed. If the app needs them, generate the file again.")
 		case added == maxInferred:
-			p.warn(position{file: environment.FromCode}, "Too many packages are named. Declare those that the app needs "+
-				"in a dependency file.")
+			p.warn(position{file: environment.FromCode}, "Too many packages are named. Declare those that the app "+
+				"needs in a dependency file.")
 		default:
 			added++
 			p.use(environment.FromCode)
 			p.add(position{file: environment.FromCode}, environment.Requirement{Ecosystem: language, Name: name})
 			if file != "" && !p.locked[language] {
-				p.warnAbout(file, name, "The code uses these packages, but the file does not list them. Kiosc installs "+
-					"them if it finds them. Add them to the file.")
+				p.warnAbout(file, name, "The code uses these packages, but the file does not list them. Kiosc "+
+					"installs them if it finds them. Add them to the file.")
 			}
 		}
 	}

@@ -14,8 +14,9 @@ import (
 )
 
 var (
-	condaSpec       = regexp.MustCompile(`^(?:(\S+)::)?([\w.+-]+)\s*(.*)$`)
-	condaVersion    = regexp.MustCompile(`^([<>=!~]*[\w.*+!-]+(?:[,|][<>=!~]*[\w.*+!-]+)*)(?:[= ]([\w*][\w.*+-]{0,99}))?$`)
+	condaSpec    = regexp.MustCompile(`^(?:(\S+)::)?([\w.+-]+)\s*(.*)$`)
+	condaVersion = regexp.MustCompile(`^([<>=!~]*[\w.*+!-]+(?:[,|][<>=!~]*[\w.*+!-]+)*)` +
+		`(?:[= ]([\w*][\w.*+-]{0,99}))?$`)
 	operatorSpacing = regexp.MustCompile(`\s*([,|])\s*|([<>=!~])\s+`)
 	channelName     = regexp.MustCompile(`^\w[\w.-]{0,99}(/\w[\w.-]{0,99}){0,2}$`)
 	channelPlatform = regexp.MustCompile(`/(noarch|(linux|osx|win)-\w+)$`)
@@ -25,14 +26,15 @@ var (
 
 	defaultChannels = set("defaults default anaconda main free r msys2 pkgs/main pkgs/r pkgs/free pkgs/msys2")
 	// otherSystems are packages that exist only for Windows or macOS.
-	otherSystems = regexp.MustCompile(`^(vc|vc\d+_runtime|vs\d+_.*|vcomp\d+|ucrt|m2w?(64)?-.*|msys2-.*|win(pty|certstore)|` +
-		`win_inet_pton|pywin(32.*|pty)|pyreadline3?|icc_rt|libwinpthread|pthreads-win32|(console|powershell)_shortcut|` +
-		`appnope|libcxx(abi)?|pyobjc.*|python\.app|.*_(osx|win)-(arm)?64|cctools|ld64|tapi|sigtool)$`)
+	otherSystems = regexp.MustCompile(`^(vc|vc\d+_runtime|vs\d+_.*|vcomp\d+|ucrt|m2w?(64)?-.*|msys2-.*|` +
+		`win(pty|certstore)|win_inet_pton|pywin(32.*|pty)|pyreadline3?|icc_rt|libwinpthread|pthreads-win32|` +
+		`(console|powershell)_shortcut|appnope|libcxx(abi)?|pyobjc.*|python\.app|.*_(osx|win)-(arm)?64|cctools|` +
+		`ld64|tapi|sigtool)$`)
 	// systemLibraries differ between platforms and channels. The packages that need them bring them along.
-	systemLibraries = regexp.MustCompile(`^(_.*|lib(gcc|gomp|stdcxx|gfortran|ffi|uuid|zlib|sqlite|nsl|openblas|c?blas|` +
-		`lapack|iconv|intl|expat|lzma|xcrypt|edit|png|tiff|webp|deflate|xcb|brotli|glib|clang|llvm|jpeg|sodium).*|` +
-		`ld_impl.*|ca-certificates|openssl|tk|sqlite|zlib|zstd|xz|bzip2|lz4-c|ncurses|readline|tzdata|expat|jpeg|blas|` +
-		`mkl([-_].*)?|(intel|llvm)-openmp|tbb|python_abi|numpy-base|anaconda.*|conda([-_].*)?)$`)
+	systemLibraries = regexp.MustCompile(`^(_.*|lib(gcc|gomp|stdcxx|gfortran|ffi|uuid|zlib|sqlite|nsl|openblas|` +
+		`c?blas|lapack|iconv|intl|expat|lzma|xcrypt|edit|png|tiff|webp|deflate|xcb|brotli|glib|clang|llvm|jpeg|` +
+		`sodium).*|ld_impl.*|ca-certificates|openssl|tk|sqlite|zlib|zstd|xz|bzip2|lz4-c|ncurses|readline|tzdata|` +
+		`expat|jpeg|blas|mkl([-_].*)?|(intel|llvm)-openmp|tbb|python_abi|numpy-base|anaconda.*|conda([-_].*)?)$`)
 )
 
 // condaEntry is a package specification such as "bioconda::samtools=1.20".
@@ -196,13 +198,13 @@ func (p *planner) addConda(at position, r environment.Requirement, origin condaO
 	case r.Build == "pypi_0":
 		p.addPython(at, environment.Requirement{Ecosystem: environment.Python, Name: r.Name, Version: r.Version})
 	case otherSystems.MatchString(r.Name) || origin.exported && origin.foreign && systemLibraries.MatchString(r.Name):
-		p.warnAbout(at.file, r.Name, "Skipped, because these packages are specific to the system or channel from which "+
-			"the file was exported. Use: conda env export --from-history")
+		p.warnAbout(at.file, r.Name, "Skipped, because these packages are specific to the system or channel from "+
+			"which the file was exported. Use: conda env export --from-history")
 	default:
 		if origin.foreign && r.Build != "" && !strings.Contains(r.Build, "*") {
 			r.Build = ""
-			p.warn(position{file: at.file}, "The build strings are not used, because they can be those of another system "+
-				"or channel. The versions are kept.")
+			p.warn(position{file: at.file}, "The build strings are not used, because they can be those of another "+
+				"system or channel. The versions are kept.")
 		}
 		p.add(at, r)
 	}

@@ -28,7 +28,8 @@ type files map[string]string
 func (f files) index(t *testing.T) bundle.Index {
 	var entries []bundle.File
 	for name, text := range f {
-		entries = append(entries, bundle.File{Path: name, Size: int64(len(text)), Digest: oci.BlobOf([]byte(text)).Digest})
+		entries = append(entries, bundle.File{Path: name, Size: int64(len(text)),
+			Digest: oci.BlobOf([]byte(text)).Digest})
 	}
 	index, err := bundle.NewIndex(entries)
 	require.NoError(t, err)
@@ -209,7 +210,8 @@ func TestInvalidFolders(t *testing.T) {
 func TestReadErrorIsNotTheUsersFault(t *testing.T) {
 	broken := errors.New("disk failure")
 	for _, name := range []string{"app.py", "requirements.txt"} {
-		_, err := derive.Plan(files{name: "a"}.index(t), func(bundle.File) ([]byte, error) { return nil, broken }, "app.py", nil)
+		_, err := derive.Plan(files{name: "a"}.index(t), func(bundle.File) ([]byte, error) { return nil, broken },
+			"app.py", nil)
 		assert.ErrorIs(t, err, broken)
 	}
 }
@@ -237,7 +239,8 @@ func TestUnused(t *testing.T) {
 // Damaged files give a user's error or a repeatable plan whose values are single words that are no options.
 func TestDamagedFiles(t *testing.T) {
 	random := rand.New(rand.NewPCG(43, 1))
-	pieces := []string{"", "\n", " ", " --x ", "'", `"`, "(", ")", "[", "]", "{", `\`, "#", "@", "::", ";", "$(x)", "../",
+	pieces := []string{"", "\n", " ", " --x ", "'", `"`, "(", ")", "[", "]", "{", `\`, "#", "@", "::", ";", "$(x)",
+		"../",
 		"\xff", "=", "*", ",", "|", "^", "99999999999999999999", "<-", "function(", "-"}
 	for _, e := range allExamples() {
 		names := slices.Sorted(maps.Keys(e.files))
@@ -257,7 +260,8 @@ func TestDamagedFiles(t *testing.T) {
 			again, _ := f.plan(t, e.main, e.framework)
 			require.Equal(t, plan, again, "%q", f)
 			for _, word := range wordsOf(plan) {
-				require.False(t, strings.HasPrefix(word, "-") || strings.ContainsAny(word, " \n'\"$`;\\()"), "%q: %q", word, f)
+				require.False(t, strings.HasPrefix(word, "-") ||
+					strings.ContainsAny(word, " \n'\"$`;\\()"), "%q: %q", word, f)
 			}
 		}
 	}
@@ -266,7 +270,8 @@ func TestDamagedFiles(t *testing.T) {
 func wordsOf(plan environment.Plan) []string {
 	words := append([]string{plan.Interpreter.Version, plan.Interpreter.Range, plan.Bioconductor}, plan.Channels...)
 	for _, r := range plan.Requirements {
-		words = slices.Concat(words, []string{r.Name, r.Version, r.Range, r.URL, r.Repository, r.Build}, r.Extras, r.Hashes,
+		words = slices.Concat(words, []string{r.Name, r.Version, r.Range, r.URL, r.Repository, r.Build}, r.Extras,
+			r.Hashes,
 			slices.Collect(maps.Values(r.Remote)))
 	}
 	for _, r := range plan.Repositories {

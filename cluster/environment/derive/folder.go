@@ -137,7 +137,8 @@ func relative(dir, name string) string {
 // content returns a file's bytes. ok is false if the file is beyond a limit, or after an error.
 func (p *planner) content(name string, limit int64, used *budget) (raw []byte, ok bool) {
 	file, found := p.index.FindContent(name)
-	if p.err != nil || !found || file.Size > limit || used.bytes+file.Size > maxReadBytes || used.files >= maxReadFiles {
+	if p.err != nil || !found || file.Size > limit || used.bytes+file.Size > maxReadBytes ||
+		used.files >= maxReadFiles {
 		return nil, false
 	}
 	used.bytes, used.files = used.bytes+file.Size, used.files+1
@@ -164,8 +165,8 @@ func (p *planner) text(file string, limit int64) string {
 	}
 	raw, ok := p.content(file, limit, &p.declarationsRead)
 	if !ok {
-		p.fail(position{file: file}, msg.New("The file is larger than %s, or the folder has too many dependency files. "+
-			"Reduce them, or list the file in .kioscignore.", msg.Bytes(limit)))
+		p.fail(position{file: file}, msg.New("The file is larger than %s, or the folder has too many dependency "+
+			"files. Reduce them, or list the file in .kioscignore.", msg.Bytes(limit)))
 	}
 	text, err := decode(raw)
 	if err != nil || strings.ContainsRune(text, 0) {
@@ -199,7 +200,8 @@ func (p *planner) archive(at position, file string) {
 
 // failSyntax does not pass on a parser's message, which can quote credentials.
 func (p *planner) failSyntax(at position, format string) {
-	p.fail(at, msg.New("The %s is invalid, or a value has the wrong type. Correct it, or generate the file again.", format))
+	p.fail(at, msg.New("The %s is invalid, or a value has the wrong type. Correct it, or generate the file again.",
+		format))
 }
 
 func (p *planner) decodeTOML(file, text string, into any) bool {

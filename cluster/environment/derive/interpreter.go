@@ -130,12 +130,19 @@ func (p *planner) readVersionFile(file string) {
 			break
 		}
 	}
+	// rsconnect also accepts a range in .python-version.
+	if versions := strings.ReplaceAll(line, " ", ""); pythonRange.MatchString(versions) &&
+		p.plan.Language == environment.Python {
+		p.use(file)
+		p.limit(at, environment.Python, versions)
+		return
+	}
 	python, r := pythonVersionLine.FindStringSubmatch(line), rRuntimeLine.FindStringSubmatch(line)
 	switch {
 	case python != nil && p.plan.Language == environment.Python:
 		p.use(file)
 		p.pin(at, environment.Python, python[1])
-	case r != nil && p.plan.Language == environment.R:
+	case r != nil && (p.plan.Language == environment.R || p.declared[environment.R] != ""):
 		p.settled[file] = true
 		if r[1] != "" {
 			p.use(file)

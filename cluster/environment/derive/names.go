@@ -15,30 +15,32 @@ var standardModules = set(`__future__ __main__ _thread abc aifc annotationlib an
 	ensurepip enum errno faulthandler fcntl filecmp fileinput fnmatch fractions ftplib functools gc genericpath getopt
 	getpass gettext glob graphlib grp gzip hashlib heapq hmac html http idlelib imaplib imghdr imp importlib inspect io
 	ipaddress itertools json keyword lib2to3 linecache locale logging lzma mailbox mailcap marshal math mimetypes mmap
-	modulefinder msilib msvcrt multiprocessing netrc nis nntplib nt ntpath nturl2path numbers opcode operator optparse os
-	ossaudiodev pathlib pdb pickle pickletools pipes pkgutil platform plistlib poplib posix posixpath pprint profile
+	modulefinder msilib msvcrt multiprocessing netrc nis nntplib nt ntpath nturl2path numbers opcode operator optparse
+	os ossaudiodev pathlib pdb pickle pickletools pipes pkgutil platform plistlib poplib posix posixpath pprint profile
 	pstats pty pwd py_compile pyclbr pydoc pyexpat queue quopri random re readline reprlib resource rlcompleter runpy
 	sched secrets select selectors shelve shlex shutil signal site smtpd smtplib sndhdr socket socketserver spwd sqlite3
 	sre_compile sre_constants sre_parse ssl stat statistics string stringprep struct subprocess sunau symtable sys
 	sysconfig syslog tabnanny tarfile telnetlib tempfile termios textwrap this threading time timeit tkinter token
-	tokenize tomllib trace traceback tracemalloc tty turtle types typing unicodedata unittest urllib uu uuid venv warnings
-	wave weakref webbrowser winreg winsound wsgiref xdrlib xml xmlrpc zipapp zipfile zipimport zlib zoneinfo`)
+	tokenize tomllib trace traceback tracemalloc tty turtle types typing unicodedata unittest urllib uu uuid venv
+	warnings wave weakref webbrowser winreg winsound wsgiref xdrlib xml xmlrpc zipapp zipfile zipimport zlib zoneinfo`)
 
 // backports are standard modules that also have a maintained package of the same name.
 var backports = set("configparser")
 
-// notInstallable are packages that "pip freeze" lists on Windows, macOS, Ubuntu or in Conda, but that PyPI does not have
-// for Linux.
-var notInstallable = regexp.MustCompile(`^(pkg-resources|py(pi)?win32|pywinpty|wincertstore|windows-curses|winloop|` +
-	`winrt-.*|twisted-iocpsupport|pyreadline3?|python-magic-bin|tensorflow-(intel|metal)|appnope|appscript|pyobjc.*|` +
-	`python-apt|distro-info|command-not-found|ubuntu-.*|unattended-upgrades|conda(-(build|env|token|verify|libmamba-solver|` +
-	`content-trust|repo-cli))?|anaconda-.*|libmambapy|menuinst|navigator-updater|clyent|mkl-(fft|random|service))$`)
+// notInstallable are packages that "pip freeze" lists on Windows, macOS, Ubuntu or in Conda, but that PyPI does not
+// have for Linux.
+var notInstallable = regexp.MustCompile(`^(pkg-resources|py(pi)?win32|pywinpty|wincertstore|windows-curses|` +
+	`winloop|winrt-.*|twisted-iocpsupport|pyreadline3?|python-magic-bin|tensorflow-(intel|metal)|appnope|` +
+	`appscript|pyobjc.*|python-apt|distro-info|command-not-found|ubuntu-.*|unattended-upgrades|conda(-(build|` +
+	`env|token|verify|libmamba-solver|content-trust|repo-cli))?|anaconda-.*|libmambapy|menuinst|` +
+	`navigator-updater|clyent|mkl-(fft|random|service))$`)
 
 // aliases are names that people declare, but under which PyPI has nothing or a package that refuses to install.
 var aliases = table(`sklearn=scikit-learn skimage=scikit-image pil=pillow cv2=opencv-python-headless yaml=pyyaml
 	tensorflow-macos=tensorflow pytorch=torch dateutil=python-dateutil`)
 
-// distributions has the modules whose distribution has another name. The first is installed; any of them can be declared.
+// distributions has the modules whose distribution has another name. The first is installed; any of them can be
+// declared.
 var distributions = table(`Bio=biopython,bio BioSQL=biopython sklearn=scikit-learn skimage=scikit-image skbio=scikit-bio
 	sksurv=scikit-survival skopt=scikit-optimize skmisc=scikit-misc allel=scikit-allel imblearn=imbalanced-learn
 	cv2=opencv-python-headless,opencv-python,opencv-contrib-python,opencv-contrib-python-headless,opencv,py-opencv
@@ -57,7 +59,7 @@ var distributions = table(`Bio=biopython,bio BioSQL=biopython sklearn=scikit-lea
 	torch=torch,pytorch tables=tables,pytables markdown_it=markdown-it-py snowflake=snowflake-connector-python
 	google.protobuf=protobuf google.auth=google-auth google.oauth2=google-auth google.generativeai=google-generativeai
 	google.genai=google-genai google.cloud.storage=google-cloud-storage google.cloud.bigquery=google-cloud-bigquery
-	azure.identity=azure-identity azure.storage.blob=azure-storage-blob`)
+	posit=posit-sdk azure.identity=azure-identity azure.storage.blob=azure-storage-blob`)
 
 // namespaces are shared by many distributions, so their own name says nothing.
 var namespaces = set("google azure backports jaraco zope")
@@ -82,7 +84,7 @@ func wellKnown(module string) bool {
 	return compiled || distributions[module] != nil || brings[environment.Python][name] != nil
 }
 
-var nameAffixes = regexp.MustCompile(`^(python-|py-?)|-(python|py|binary|base|cpu|headless)$`)
+var nameAffixes = regexp.MustCompile(`^(python-|py-?)|-(python|py|sdk|binary|base|cpu|headless)$`)
 
 // sameImport returns what distribution could return for the modules of a declared package.
 func sameImport(declared string) []string {

@@ -171,7 +171,8 @@ func (p *planner) addIndex(at position, name, address string, role environment.R
 	if isPyPI(address) {
 		return ""
 	}
-	return p.addRepository(at, environment.Repository{Ecosystem: environment.Python, Name: name, URL: address, Role: role})
+	return p.addRepository(at, environment.Repository{Ecosystem: environment.Python, Name: name, URL: address,
+		Role: role})
 }
 
 // pyPIHosts are PyPI and its best-known public mirrors.

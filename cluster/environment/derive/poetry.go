@@ -154,7 +154,8 @@ func (p *planner) readPoetryLock(file string) bool {
 		}
 	}
 	for _, r := range l.declared {
-		l.roots = append(l.roots, edge{name: normalize(r.Name), extras: r.Extras, marker: r.Marker, versions: rangeOf(r)})
+		l.roots = append(l.roots, edge{name: normalize(r.Name), extras: r.Extras, marker: r.Marker,
+			versions: rangeOf(r)})
 	}
 	p.addLock(&l)
 	return true

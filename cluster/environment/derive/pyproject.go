@@ -156,8 +156,8 @@ func (p *planner) addImportPath(dir string) {
 		return
 	}
 	if !importPath.MatchString(dir) || len(p.plan.ImportPaths) >= maxIncludes {
-		p.fail(position{file: dir}, msg.New("A folder can have up to %d Python projects, whose paths have only letters, "+
-			"digits, spaces and . _ + - Rename or combine them.", maxIncludes))
+		p.fail(position{file: dir}, msg.New("A folder can have up to %d Python projects, whose paths have only "+
+			"letters, digits, spaces and . _ + - Rename or combine them.", maxIncludes))
 		return
 	}
 	p.plan.ImportPaths = append(p.plan.ImportPaths, dir)

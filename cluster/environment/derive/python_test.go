@@ -23,8 +23,10 @@ func pythonExamples() []example {
 var requirementsExamples = []example{{
 	name: "requirements with includes",
 	files: files{
-		"requirements.txt": "# a comment\n-r base/more.txt\n-c pins.txt\n--extra-index-url https://me:pw@lab.example/simple/\n" +
-			"-i https://pypi.org/simple\n--pre\nDash[Testing, celery] >= 2.0, <4 # why\nMy_Lib==1.0 \\\n  --hash=sha256:" +
+		"requirements.txt": "# a comment\n-r base/more.txt\n-c pins.txt\n--extra-index-url " +
+			"https://me:pw@lab.example/simple/\n" +
+			"-i https://pypi.org/simple\n--pre\nDash[Testing, celery] >= 2.0, <4 # why\nMy_Lib==1.0 \\\n  " +
+			"--hash=sha256:" +
 			strings.Repeat("a", 64) + "\ncolorama ; sys_platform == 'win32'\n",
 		"base/more.txt": "-r ../requirements.txt\nplotly==5.*\n",
 		"pins.txt":      "waitress==3.0.0\nsix<2",
@@ -43,11 +45,14 @@ var requirementsExamples = []example{{
 }, {
 	name: "requirements with locations",
 	files: files{
-		"requirements.txt": "git+https://git.example/lab/Some-Repo.git@v1#subdirectory=py\nb @ https://lab.example/b.zip\n" +
-			"-e git+https://git.example/lab/x#egg=c\n./wheels/d_e-1.0-py3-none-any.whl\n-f wheels\nf==2.0\n-e .[plot]\n",
+		"requirements.txt": "git+https://git.example/lab/Some-Repo.git@v1#subdirectory=py\nb @ " +
+			"https://lab.example/b.zip\n" +
+			"-e git+https://git.example/lab/x#egg=c\n./wheels/d_e-1.0-py3-none-any.whl\n-f wheels\nf==2.0\n-e " +
+			".[plot]\n",
 		"wheels/d_e-1.0-py3-none-any.whl": "d", "wheels/f-2.0.tar.gz": "f", "src/own/__init__.py": "import yaml",
-		"pyproject.toml": "[project]\nname = 'own'\ndependencies = ['g']\noptional-dependencies = {plot = ['h'], x = ['i']}",
-		"app.py":         "import own, from_the_repository",
+		"pyproject.toml": "[project]\nname = 'own'\ndependencies = ['g']\noptional-dependencies = {plot = ['h'], x = " +
+			"['i']}",
+		"app.py": "import own, from_the_repository",
 	},
 	packages: `b@https://lab.example/b.zip c@git+https://git.example/lab/x#egg=c d-e@wheels/d_e-1.0-py3-none-any.whl
 		f@wheels/f-2.0.tar.gz g h pyyaml? some-repo@git+https://git.example/lab/Some-Repo.git@v1#subdirectory=py`,
@@ -60,8 +65,8 @@ var requirementsExamples = []example{{
 	},
 }, {
 	name: "freeze of another machine",
-	files: files{"Requirements.txt": "numpy @ file:///C:/b/abs_12/numpy_1695/work\npywin32==306\npkg_resources==0.0.0\n" +
-		"io\nsklearn==0.0\nappnope==0.1.4; sys_platform == 'darwin'"},
+	files: files{"Requirements.txt": "numpy @ file:///C:/b/abs_12/numpy_1695/work\npywin32==306\n" +
+		"pkg_resources==0.0.0\nio\nsklearn==0.0\nappnope==0.1.4; sys_platform == 'darwin'"},
 	packages: "appnope==0.1.4 numpy scikit-learn",
 	warnings: []string{"(numpy): These packages have paths", "(pywin32, pkg-resources): Skipped", "(io): Skipped",
 		"(sklearn → scikit-learn)"},
@@ -72,14 +77,18 @@ var requirementsExamples = []example{{
 	warnings: []string{"(biopython): The code uses these packages, but the file does not list them, so they are not"},
 }, {
 	name: "nearest file",
-	files: files{"a/b/app.py": "", "a/requirements.txt": "near", "environment.yml": "dependencies: [far]", "Pipfile": "",
-		"a/pyproject.toml": "[tool.ruff]", "packages.txt": "", "Dockerfile": "", "pixi.toml": "", ".python-version": "3.11"},
+	files: files{"a/b/app.py": "", "a/requirements.txt": "near", "environment.yml": "dependencies: [far]",
+		"Pipfile":          "",
+		"a/pyproject.toml": "[tool.ruff]", "packages.txt": "", "Dockerfile": "", "pixi.toml": "",
+		".python-version": "3.11"},
 	main: "a/b/app.py", packages: "near", interpreter: "3.11 from .python-version",
-	warnings: []string{"Dockerfile: Not used", "Pipfile: Not used", "environment.yml: Not used", "packages.txt: Not used",
+	warnings: []string{"Dockerfile: Not used", "Pipfile: Not used", "environment.yml: Not used",
+		"packages.txt: Not used",
 		"pixi.toml: Not used"},
 }, {
-	name:     "pins before pyproject",
-	files:    files{"requirements.txt": "a==1", "pyproject.toml": "[project]\nrequires-python='>=3.13'\ndependencies=['b']"},
+	name: "pins before pyproject",
+	files: files{"requirements.txt": "a==1", "pyproject.toml": "[project]\nrequires-python='>=3.13'\n" +
+		"dependencies=['b']"},
 	packages: "a==1", interpreter: "3.13 from pyproject.toml", warnings: []string{"pyproject.toml: Not used"},
 }, {
 	name: "manifest for Python",
@@ -99,7 +108,8 @@ func projectExamples() []example {
 		name: "uv.lock", files: generated("uv", files{"app.py": "import fast_math"}),
 		packages: locked, interpreter: "3.11 from pins", check: checkLock,
 	}, {
-		name: "poetry.lock", files: generated("poetry", nil), packages: locked, interpreter: "3.11 from pins", check: checkLock,
+		name: "poetry.lock", files: generated("poetry", nil), packages: locked, interpreter: "3.11 from pins",
+		check: checkLock,
 	}, {
 		name:     "stale uv.lock",
 		files:    generated("uv", files{"pyproject.toml": "[project]\ndependencies = ['viewer>=2', 'zebra<3']"}),
@@ -112,7 +122,8 @@ func projectExamples() []example {
 			package = [
 			{name = "web", source = {virtual = "web"}, dependencies = [{name = "core"}]},
 			{name = "core", source = {editable = "core"}, dependencies = [{name = "a"}]},
-			{name = "a", version = "1", source = {registry = "https://pypi.org/simple"}, dependencies = [{name = "b"}, {name = "c"}]},
+			{name = "a", version = "1", source = {registry = "https://pypi.org/simple"}, dependencies = [
+				{name = "b"}, {name = "c"}]},
 			{name = "b", version = "2", source = {git = "https://git.example/b?branch=main#abc123"}},
 			{name = "c", version = "3", source = {registry = "https://lab.example/simple"}},
 			{name = "other", version = "1", source = {registry = "https://pypi.org/simple"}}]`},
@@ -133,7 +144,8 @@ func projectExamples() []example {
 			[tool.uv.sources]
 			torch = {index = "cpu"}
 			c = {git = "https://git.example/c", tag = "v1", subdirectory = "py"}`},
-		packages: "a>=1 c@git+https://git.example/c@v1#subdirectory=py (d<2) torch", warnings: []string{"requirements.txt: Not"},
+		packages: "a>=1 c@git+https://git.example/c@v1#subdirectory=py (d<2) torch",
+		warnings: []string{"requirements.txt: Not"},
 		check: func(t *testing.T, plan environment.Plan) {
 			assert.Equal(t, "cpu", named(t, plan, "torch").Repository)
 			assert.Equal(t, environment.ExplicitIndex, plan.Repositories[0].Role)
@@ -155,8 +167,8 @@ func projectExamples() []example {
 		interpreter: "3.10 from pyproject.toml",
 	}, {
 		name: "inline metadata",
-		files: files{"app.py": "#!/usr/bin/env python\n# /// script\n# requires-python = '>=3.13'\n#\n# dependencies = [\n" +
-			"#   'polars==1.20.0',\n# ]\n# ///\nimport marimo, polars"},
+		files: files{"app.py": "#!/usr/bin/env python\n# /// script\n# requires-python = '>=3.13'\n#\n# dependencies " +
+			"= [\n#   'polars==1.20.0',\n# ]\n# ///\nimport marimo, polars"},
 		framework: "python:marimo", packages: "marimo! polars==1.20.0", interpreter: "3.13 from app.py",
 	}}
 }
@@ -171,9 +183,13 @@ var pythonVersionExamples = []example{
 	{name: "new pin", files: files{"requirements.txt": "audioop-lts==0.2.1"}, packages: "audioop-lts==0.2.1",
 		interpreter: "3.13 from pins"},
 	{name: "named version before pins", files: files{"requirements.txt": "numpy==1.19.5", "runtime.txt": "python-3.12",
-		".python-version": "# pyenv\n3.12.1\n3.9"}, packages: "numpy==1.19.5", interpreter: "3.12.1 from .python-version",
-		warnings: []string{"numpy have no binaries for Python 3.12"}},
-	{name: "virtual environment's name", files: files{".python-version": "my-env"}, warnings: []string{"names no version"}},
+		".python-version": "# pyenv\n3.12.1\n3.9"}, packages: "numpy==1.19.5",
+		interpreter: "3.12.1 from .python-version",
+		warnings:    []string{"numpy have no binaries for Python 3.12"}},
+	{name: "range in a version file", files: files{".python-version": ">=3.8, <3.12"},
+		interpreter: "3.11 from .python-version"},
+	{name: "virtual environment's name", files: files{".python-version": "my-env"},
+		warnings: []string{"names no version"}},
 }
 
 var importExamples = []example{{
@@ -192,7 +208,8 @@ try: import PIL
 except ImportError: pass
 st.Page("views/one.py")
 frame.to_excel("a.xlsx")`,
-		"helper.py": "def f():\n    from sklearn import svm", "lib/plots.py": "from . import colors\nfrom .. import top",
+		"helper.py":     "def f():\n    from sklearn import svm",
+		"lib/plots.py":  "from . import colors\nfrom .. import top",
 		"lib/colors.py": "import seaborn", "top.py": "import scipy", "lib/unused.py": "import torch",
 		"pages/yaml.py": "import yaml, lib.absent", "views/one.py": "import altair", "prepare.py": "import scanpy",
 	},
@@ -211,13 +228,18 @@ frame.to_excel("a.xlsx")`,
 	name: "notebooks",
 	files: files{
 		"a.ipynb": `{"cells": [{"cell_type": "code", "source": ["!echo it's\n", "import scanpy"]},
-			{"cell_type": "markdown", "source": "import prose"}, {"cell_type": "code", "source": "%%bash\nimport shell"}]}`,
+			{"cell_type": "markdown", "source": "import prose"},
+			{"cell_type": "code", "source": "%%bash\nimport shell"}]}`,
 		"r/b.ipynb": `{"metadata": {"kernelspec": {"language": "R"}},
 			"cells": [{"cell_type": "code", "source": "library(limma)"}]}`,
 		"broken.ipynb": "{",
 	},
 	framework: "python:jupyterlab", packages: "jupyterlab! scanpy? r:IRkernel! r:limma?",
 	warnings: []string{"(broken.ipynb): These files were not searched"},
+}, {
+	name:      "Binder with R",
+	files:     files{"binder/install.R": "install.packages('DT')", "binder/runtime.txt": "r-4.3"},
+	framework: "python:jupyterlab", packages: "conda:r-base=4.3 jupyterlab! r:DT r:IRkernel!",
 }, {
 	name:  "Quarto with Python",
 	files: files{"a.qmd": "```{python}\nimport seaborn\n```\n```python\nimport shown\n```\n"},

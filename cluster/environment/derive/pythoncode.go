@@ -144,7 +144,8 @@ func (s *pythonScan) resolve(from, module string) {
 	if extension(from) == ".ipynb" {
 		roots = append([]string{dir}, roots...)
 	}
-	if slices.ContainsFunc(roots, func(root string) bool { return s.follow(root, module, ".") }) || standardModules[top] {
+	if slices.ContainsFunc(roots, func(root string) bool { return s.follow(root, module, ".") }) ||
+		standardModules[top] {
 		return
 	}
 	// A page named after the library that it shows, such as pages/plotly.py, does not import itself.
@@ -162,7 +163,8 @@ func (s *pythonScan) resolve(from, module string) {
 		}
 	}
 	// A directory without __init__.py is a package too, unless one of its name is installed.
-	if !wellKnown(top) && slices.ContainsFunc(roots, func(root string) bool { return s.codeDirs[path.Join(root, top)] }) {
+	if !wellKnown(top) &&
+		slices.ContainsFunc(roots, func(root string) bool { return s.codeDirs[path.Join(root, top)] }) {
 		return
 	}
 	s.external[module] = true

@@ -148,8 +148,8 @@ func ambiguous(versions []lockedPackage) bool {
 
 func (p *planner) warnAmbiguous(l *lock, name string) {
 	if validName(environment.Python, name) {
-		p.warnAbout(l.file, name, "The file has several versions of these packages and does not say when each applies, "+
-			"so they are not pinned. Generate it again with a current version of the tool.")
+		p.warnAbout(l.file, name, "The file has several versions of these packages and does not say when each "+
+			"applies, so they are not pinned. Generate it again with a current version of the tool.")
 	}
 }
 
@@ -171,7 +171,8 @@ func (p *planner) addLocked(l *lock, locked *lockedPackage, r environment.Requir
 	if locked.dir != "" {
 		dir := relative(path.Dir(l.file), locked.dir)
 		if !p.isDir(dir) {
-			p.fail(at, "The path of a package is not in the folder. Add the package to the folder, or name it by its URL.")
+			p.fail(at, "The path of a package is not in the folder. Add the package to the folder, or name it by its "+
+				"URL.")
 			return
 		}
 		p.addImportPath(dir)

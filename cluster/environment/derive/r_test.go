@@ -43,8 +43,10 @@ func rLockExamples() []example {
 			"dd": {"Version": "4", "Source": "GitHub", "RemoteType": "github", "RemoteUsername": "u", "RemoteRepo": "d",
 				"RemoteSha": "abc"},
 			"ee": {"Version": "5", "Source": "git", "RemoteType": "git2r", "RemoteUrl": "https://git.example/e.git"},
-			"ff": {"Version": "6", "Source": "URL", "RemoteType": "url", "RemoteUrl": "https://lab.example/ff_6.tar.gz"},
-			"gg": {"Version": "7", "Source": "Repository", "Repository": "https://u.r-universe.dev", "RemoteSha": "abc"},
+			"ff": {"Version": "6", "Source": "URL", "RemoteType": "url", "RemoteUrl":
+			"https://lab.example/ff_6.tar.gz"},
+			"gg": {"Version": "7", "Source": "Repository", "Repository": "https://u.r-universe.dev", "RemoteSha":
+			"abc"},
 			"mine": {"Version": "0.1", "Source": "Cellar"}}}`},
 		packages: `aa==1.0-1 bb==2 cc==3 dd==4 ee==5 ff==6@https://lab.example/ff_6.tar.gz gg==7
 			mine==0.1@renv/cellar/mine_0.1.tar.gz`,
@@ -56,8 +58,9 @@ func rLockExamples() []example {
 				"gg": plan.Repositories[1].Name} {
 				assert.Equal(t, repository, named(t, plan, name).Repository)
 			}
-			assert.Equal(t, map[string]string{"RemoteType": "github", "RemoteHost": "api.github.com", "RemoteUsername": "u",
-				"RemoteRepo": "d", "RemoteSha": "abc"}, named(t, plan, "dd").Remote)
+			assert.Equal(t, map[string]string{"RemoteType": "github", "RemoteHost": "api.github.com",
+				"RemoteUsername": "u",
+				"RemoteRepo":     "d", "RemoteSha": "abc"}, named(t, plan, "dd").Remote)
 			assert.Equal(t, "git", named(t, plan, "ee").Remote["RemoteType"])
 		},
 	}, {
@@ -80,8 +83,10 @@ func rLockExamples() []example {
 var rDeclarationExamples = []example{{
 	name: "golem",
 	files: files{"app.R": "myapp::run_app()", "R/ui.R": "shinyjs::hide()", "dev/run.R": "devtools::document()",
-		"DESCRIPTION": "Package: myapp\nDepends: R (>= 4.5.0), methods\nImports:\n    golem (>= 0.4),\n    SeuratDisk,\n" +
-			"\tshiny (== 1.9.1),\nLinkingTo: Rcpp\nSuggests: extra\nbiocViews:\nRemotes: lab/seurat-disk@v1, lab/extra\n"},
+		"DESCRIPTION": "Package: myapp\nDepends: R (>= 4.5.0), methods\nImports:\n    golem (>= 0.4),\n    " +
+			"SeuratDisk,\n" +
+			"\tshiny (== 1.9.1),\nLinkingTo: Rcpp\nSuggests: extra\nbiocViews:\nRemotes: lab/seurat-disk@v1, " +
+			"lab/extra\n"},
 	framework: "r:shiny", packages: "Rcpp SeuratDisk golem>=0.4 pkgload! shiny==1.9.1 shinyjs?",
 	interpreter: "4.5 from DESCRIPTION", warnings: []string{"DESCRIPTION (shinyjs)"},
 	check: func(t *testing.T, plan environment.Plan) {
@@ -90,8 +95,9 @@ var rDeclarationExamples = []example{{
 		assert.False(t, r.Unnamed)
 	},
 }, {
-	name:     "showcase",
-	files:    files{"DESCRIPTION": "Title: Demo\nDisplayMode: Showcase", "manifest.json": `{"icons": []}`, "app.R": "DT::x"},
+	name: "showcase",
+	files: files{"DESCRIPTION": "Title: Demo\nDisplayMode: Showcase", "manifest.json": `{"icons": []}`,
+		"app.R": "DT::x"},
 	packages: "DT?",
 }, {
 	name: "install.R",
@@ -142,7 +148,8 @@ library(unknown, character.only = TRUE)
 BiocManager::install("kk"); remotes::install_github("lab/ll")
 geom_hex()
 source(file.path("modules", "plot.R"))`,
-		"modules/plot.R": "library(mm)", "R/auto.R": "nn::f()", "global.R": "library(oo)", "prepare.R": "library(Seurat)",
+		"modules/plot.R": "library(mm)", "R/auto.R": "nn::f()", "global.R": "library(oo)",
+		"prepare.R":   "library(Seurat)",
 		"R/tests/a.R": "library(testthat)",
 	},
 	packages: "aa? bb? cc? dd? ee? ff? gg? hexbin? hh? ii? jj? kk? mm? nn? oo? pacman?",

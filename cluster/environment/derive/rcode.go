@@ -84,14 +84,16 @@ func (s *rScript) loadsUnknownFiles() bool {
 		case applyFunctions[c.function]:
 			return s.at(c.argument(1, "FUN", ".f")).text == "source"
 		}
-		return c.namespace == "rhino" || c.namespace == "box" || c.function == "sourceDirectory" || c.function == "runApp" ||
+		return c.namespace == "rhino" || c.namespace == "box" || c.function == "sourceDirectory" ||
+			c.function == "runApp" ||
 			c.function == "shinyAppDir"
 	})
 }
 
 func namesRFile(t token) bool {
 	name := path.Base(t.text)
-	return t.kind == stringToken && slices.Contains(rExtensions, extension(name)) && isNameByte(name[0]) && name[0] != '.'
+	return t.kind == stringToken && slices.Contains(rExtensions, extension(name)) && isNameByte(name[0]) &&
+		name[0] != '.'
 }
 
 // rEntryPoints are the files that R frameworks load by convention.

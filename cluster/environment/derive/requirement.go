@@ -62,7 +62,8 @@ func (p *planner) checkURL(at position, address string) bool {
 			"or put the package's archive in the folder.")
 	case err != nil || len(address) > maxValue || !urlText.MatchString(address) || parsed.Hostname() == "" ||
 		optionInURL.MatchString(address):
-		p.fail(at, "The URL is not supported. Use an https:// or git+https:// URL, and percent-encode special characters.")
+		p.fail(at, "The URL is not supported. Use an https:// or git+https:// URL, and percent-encode special "+
+			"characters.")
 	default:
 		return true
 	}
@@ -94,7 +95,8 @@ func (p *planner) check(at position, r *environment.Requirement) bool {
 }
 
 func (p *planner) failTooMany(at position) {
-	p.fail(at, msg.New("An environment can have up to %d packages. List only those that the app needs.", maxRequirements))
+	p.fail(at, msg.New("An environment can have up to %d packages. List only those that the app needs.",
+		maxRequirements))
 }
 
 func all(values []string, pattern *regexp.Regexp) bool {
@@ -217,7 +219,9 @@ func (p *planner) addRepository(at position, r environment.Repository) string {
 	if !plainName.MatchString(r.Name) {
 		r.Name = "repository-" + normalize(hostOf(r.URL))
 	}
-	for slices.ContainsFunc(p.plan.Repositories, func(known environment.Repository) bool { return known.Name == r.Name }) {
+	for slices.ContainsFunc(p.plan.Repositories, func(known environment.Repository) bool {
+		return known.Name == r.Name
+	}) {
 		r.Name += "-2"
 	}
 	p.plan.Repositories = append(p.plan.Repositories, r)

@@ -112,7 +112,8 @@ func (p *pipReader) line(at position, line string, constraint bool) {
 		return
 	}
 	if line == "@EXPLICIT" {
-		p.fail(at, "Explicit Conda lists are not supported. Create environment.yml with: conda env export --from-history")
+		p.fail(at, "Explicit Conda lists are not supported. Create environment.yml with: conda env export "+
+			"--from-history")
 		return
 	}
 	r, ok := p.parse(at, trailingOption.ReplaceAllString(line, ""))

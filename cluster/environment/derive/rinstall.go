@@ -33,7 +33,8 @@ type installation struct {
 func (s *rScript) installations() (found []installation) {
 	for _, c := range s.calls {
 		if prefix, ok := installer(c.namespace, c.function); ok {
-			found = append(found, installation{c, prefix, c.argument(0, "pkgs", "pkg", "package", "packages", "repo", "url")})
+			found = append(found, installation{c, prefix, c.argument(0, "pkgs", "pkg", "package", "packages", "repo",
+				"url")})
 		} else if applyFunctions[c.function] {
 			applied := c.argument(1, "FUN", ".f")
 			if prefix, ok := installer(s.at(applied).text, s.at(s.unqualified(applied)).text); ok {
@@ -51,8 +52,8 @@ func (p *planner) readInstallScript(file string) bool {
 		at := position{file, int(s.at(call.index).line)}
 		literals := s.values(call.packages)
 		if len(literals) == 0 && call.packages >= 0 {
-			p.warn(at, "Kiosc does not run this script, and cannot tell which packages this call installs. Write their "+
-				"names as strings.")
+			p.warn(at, "Kiosc does not run this script, and cannot tell which packages this call installs. Write "+
+				"their names as strings.")
 		}
 		for _, literal := range literals {
 			p.addInstalled(position{file, int(s.at(literal).line)}, s, &call, s.at(literal).text)
@@ -114,7 +115,8 @@ func (p *planner) readRhinoDependencies(file string) bool {
 	for _, c := range s.calls {
 		for _, name := range s.loaded(&c) {
 			p.use(file)
-			p.add(position{file, int(s.at(c.index).line)}, environment.Requirement{Ecosystem: environment.R, Name: name})
+			p.add(position{file, int(s.at(c.index).line)}, environment.Requirement{Ecosystem: environment.R,
+				Name: name})
 		}
 	}
 	return p.settled[file]

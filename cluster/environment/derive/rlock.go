@@ -106,8 +106,8 @@ func (p *planner) addRecord(at position, name string, record options, repository
 		r.Repository = repository
 	case source == "local" || source == "cellar" || remote == "local":
 		if r.URL = p.findRArchive(&r); r.URL == "" {
-			p.fail(at, msg.New("%s was installed from a local file that is not in the folder. Put %s in renv/cellar, or "+
-				"install the package from a repository.", name, name+"_"+r.Version+".tar.gz"))
+			p.fail(at, msg.New("%s was installed from a local file that is not in the folder. Put %s in renv/cellar, "+
+				"or install the package from a repository.", name, name+"_"+r.Version+".tar.gz"))
 			return
 		}
 		p.archive(at, r.URL)
@@ -185,11 +185,15 @@ func (p *planner) readRManifest(file string) bool {
 
 var bioconductorURL = regexp.MustCompile(`/packages/(3\.\d{1,2})/`)
 
-// readManifestRequirements follows a manifest to a requirements file that has another name than the usual one.
+// readManifestRequirements follows a manifest to its requirements file, which can have any name.
 func (p *planner) readManifestRequirements(file string) bool {
 	m, _ := p.parseManifest(file)
 	target := relative(path.Dir(file), m.Python.PackageManager.File)
-	return extension(target) == ".txt" && p.exists(target) && p.readRequirements(target)
+	if extension(target) != ".txt" || !p.exists(target) || !p.readRequirements(target) {
+		return false
+	}
+	p.declared[environment.Python] = target
+	return true
 }
 
 // readManifestPython takes the version on the author's machine only if no other file names one.

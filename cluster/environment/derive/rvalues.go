@@ -39,7 +39,8 @@ func parseR(code string) *rScript {
 			s.calls = append(s.calls, c)
 		}
 		isArgument := s.is(i-1, "(") || s.is(i-1, ",")
-		if t.kind == nameToken && !s.is(i-1, "$") && (s.is(i+1, "<-") || s.is(i+1, "<<-") || s.is(i+1, "=") && !isArgument) {
+		if t.kind == nameToken && !s.is(i-1, "$") && (s.is(i+1, "<-") || s.is(i+1, "<<-") || s.is(i+1, "=") &&
+			!isArgument) {
 			s.bindings[t.text] = append(s.bindings[t.text], binding{value: i + 2, to: len(s.rTokens)})
 			if s.isFunction(i + 2) {
 				functions[t.text] = i + 2

@@ -1,6 +1,7 @@
 package derive
 
 import (
+	"cmp"
 	"path"
 	"regexp"
 	"slices"
@@ -58,7 +59,7 @@ func (p *planner) readDeclarations(language environment.Ecosystem) {
 	for i, dir := range p.searchDirs() {
 		for _, s := range p.sources(language) {
 			if file := p.find(dir, s.name); file != "" && s.read(file) {
-				p.declared[language] = file
+				p.declared[language] = cmp.Or(p.declared[language], file)
 				return
 			}
 		}
@@ -102,8 +103,8 @@ func remedy(file string) msg.Text {
 		return "Not used, because Kiosc does not install Debian packages. If the app needs these libraries or tools, " +
 			"list their Conda packages in environment.yml."
 	case imageFiles.MatchString(name):
-		return "Not used, because Kiosc does not build images. If the app needs libraries or tools from it, list them " +
-			"in environment.yml, or deploy your own image."
+		return "Not used, because Kiosc does not build images. If the app needs libraries or tools from it, list " +
+			"them in environment.yml, or deploy your own image."
 	}
 	return ""
 }

@@ -19,7 +19,9 @@ var (
 
 // parseRelease also returns how many numbers the version has.
 func parseRelease(version string) (r release, n int) {
-	for number := range strings.FieldsFuncSeq(leadingNumbers.FindString(version), func(c rune) bool { return c < '0' }) {
+	for number := range strings.FieldsFuncSeq(leadingNumbers.FindString(version), func(c rune) bool {
+		return c < '0'
+	}) {
 		r[n], _ = strconv.Atoi(number)
 		n++
 	}
