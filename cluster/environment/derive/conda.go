@@ -71,7 +71,7 @@ func (p *planner) readCondaFile(file string) {
 		Prefix       string
 		Variables    yaml.Node
 	}
-	if err := yaml.Unmarshal([]byte(p.text(file, maxDeclaration)), &content); err != nil {
+	if err := yaml.Unmarshal([]byte(p.text(file, maxYAML)), &content); err != nil {
 		at := position{file: file}
 		if match := yamlLine.FindStringSubmatch(err.Error()); match != nil {
 			at.line, _ = strconv.Atoi(match[1])

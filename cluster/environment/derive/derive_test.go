@@ -177,6 +177,8 @@ func TestInvalidFolders(t *testing.T) {
 		{files{"pyproject.toml": "a = " + strings.Repeat("[", 500_000)}, "app.py", "The TOML is invalid"},
 		{files{"pyproject.toml": strings.Repeat(" ", 2<<20)}, "app.py", "larger than 1"},
 		{files{"app.py": "\n# /// script\n# dependencies = a\n# ///\n"}, "app.py", "app.py, line 3: The TOML"},
+		{files{"uv.lock": strings.Repeat("a=1\n", 10_000)}, "app.py", "too many keys"},
+		{files{"uv.lock": "a={" + strings.Repeat("a=1,", 10_000) + "b=1}"}, "app.py", "too many keys"},
 		{files{"uv.lock": "version = 2"}, "app.py", "uv export"},
 		{files{".python-version": "2.7"}, "app.py", "Python 2.7 is not supported"},
 		{files{".python-version": "3.11", "runtime.txt": "python-3.10"}, "app.py",

@@ -8,8 +8,6 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/pelletier/go-toml/v2"
-
 	"kiosc/cluster/bundle"
 	"kiosc/cluster/msg"
 	"kiosc/cluster/textfile"
@@ -17,8 +15,9 @@ import (
 
 // Limits of what one plan reads.
 const (
-	maxDeclaration = 1 << 20  // a dependency file that people write
-	maxLock        = 16 << 20 // a lock file, a manifest or a notebook
+	maxDeclaration = 1 << 20   // a dependency file that people write
+	maxLock        = 16 << 20  // a lock file, a manifest or a notebook
+	maxYAML        = 128 << 10 // the decoder compares all pairs of keys
 	maxScript      = 2 << 20
 	maxArchives    = 32 << 20 // all package archives together
 	maxReadBytes   = 64 << 20 // of dependency files, and again of code
@@ -202,18 +201,6 @@ func (p *planner) archive(at position, file string) {
 func (p *planner) failSyntax(at position, format string) {
 	p.fail(at, msg.New("The %s is invalid, or a value has the wrong type. Correct it, or generate the file again.",
 		format))
-}
-
-func (p *planner) decodeTOML(file, text string, into any) bool {
-	err := toml.Unmarshal([]byte(text), into)
-	if err != nil {
-		at := position{file: file}
-		if syntax, ok := errors.AsType[*toml.DecodeError](err); ok {
-			at.line, _ = syntax.Position()
-		}
-		p.failSyntax(at, "TOML")
-	}
-	return p.err == nil
 }
 
 func (p *planner) decodeJSON(file string, into any) bool {

@@ -11,7 +11,7 @@ import (
 
 var (
 	importStatement = regexp.MustCompile(`(?m)(?:^|[;:])[ \t]*(?:import[ \t]+([\w., \t]+)|` +
-		`from[ \t]+([\w.]+)[ \t]+import\b[ \t]*(\([^)]*\)|[\w, \t]*))`)
+		`from[ \t]+([\w.]+)[ \t]+import\b[ \t]*(\([\w,\s]*\)|[\w, \t]*))`)
 	methodCall = regexp.MustCompile(`\.(\w+)\(`)
 )
 
