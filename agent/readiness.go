@@ -41,6 +41,8 @@ type probe struct {
 	cancel context.CancelFunc
 	ended  <-chan struct{}  // nil if it never ran
 	closed *wire.ClosedPort // nil once the port is open; replaced, never modified
+	// findings are the result of wire.Spec.Check.
+	findings []wire.Finding
 }
 
 func newReadiness(a *Agent) *readiness {
@@ -57,7 +59,7 @@ func (r *readiness) stop() {
 	r.all.Wait()
 }
 
-// annotate sets o.Closed, and starts or cancels the Docker container's probe.
+// annotate sets o.Closed and o.Findings, and starts or cancels the Docker container's probe.
 func (r *readiness) annotate(o *wire.Observed) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -66,7 +68,7 @@ func (r *readiness) annotate(o *wire.Observed) {
 	}
 	switch p := r.probes[o.DockerID]; {
 	case p != nil && isRunning(*o):
-		o.Closed = p.closed
+		o.Closed, o.Findings = p.closed, p.findings
 	case p != nil:
 		p.cancel()
 		delete(r.probes, o.DockerID)

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"kiosc/agent/engine"
+	"kiosc/cluster/appcheck"
 	"kiosc/cluster/backoff"
 	"kiosc/cluster/wire"
 )
@@ -26,7 +27,8 @@ const (
 	probeFor = 15 * time.Minute
 )
 
-// awaitResponse waits until an app whose port is open responds to wire.Spec.Probe. It returns false if the probe ends.
+// awaitResponse waits until an app whose port is open responds to wire.Spec.Probe, and checks its code. It
+// returns false if the app is not ready.
 func (r *readiness) awaitResponse(ctx context.Context, p *probe, o wire.Observed) bool {
 	began, last := time.Now(), wire.ClosedPort{Port: o.Port}
 	var failing time.Time
@@ -52,8 +54,11 @@ func (r *readiness) awaitResponse(ctx context.Context, p *probe, o wire.Observed
 			if backoff.Sleep(ctx, confirmAfter) != nil {
 				return false
 			}
-			if open, _ := r.agent.engine.Accepts(ctx, o.DockerID, o.Port); open {
-				return true
+			if open, _ := r.agent.engine.Accepts(ctx, o.DockerID, o.Port); !open {
+				break
+			}
+			if result, judged := r.checkCode(ctx, &o); judged {
+				return r.conclude(ctx, p, o, result)
 			}
 		case failing.IsZero():
 			failing = time.Now()
@@ -67,6 +72,17 @@ func (r *readiness) awaitResponse(ctx context.Context, p *probe, o wire.Observed
 		}
 	}
 	return true
+}
+
+// conclude keeps the findings for the reports, and reports whether the app is ready.
+func (r *readiness) conclude(ctx context.Context, p *probe, o wire.Observed, result appcheck.Result) bool {
+	r.mu.Lock()
+	p.findings = result.Findings
+	r.mu.Unlock()
+	if result.Failed() {
+		r.report(ctx, p, o, &wire.ClosedPort{Port: o.Port, Open: true})
+	}
+	return !result.Failed()
 }
 
 // request returns the status of one response. It connects only to the app's own port, and follows no redirect.

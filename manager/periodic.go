@@ -36,13 +36,16 @@ func (m *Manager) periodic() []tasks.Task {
 		KeepSilent:    func() bool { return m.now().KeepSilent },
 		Logger:        m.cfg.Logger,
 	})
+	checks := gateway.Checks{Hub: m.hub, Subdomains: m.cfg.Web.Apps != nil}
 	versions := versioncheck.New(versioncheck.Config{
 		Node:       m.node,
 		Store:      m.store,
 		Hosts:      m.hub,
 		Progress:   m.dispatcher.Progress,
 		Unenforced: m.dispatcher.Unenforced,
-		Request:    gateway.Checks{Hub: m.hub, Subdomains: m.cfg.Web.Apps != nil}.Request,
+		Request:    checks.Request,
+		App:        checks.App,
+		Secrets:    m.dispatcher.Secrets,
 	})
 	prune := func(ctx context.Context) (msg.Text, error) {
 		return m.service.Timeline.Prune(ctx, m.now().Site.KeepTimeline)

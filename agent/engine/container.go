@@ -102,7 +102,7 @@ func (e *Engine) Inspect(ctx context.Context, dockerID string) (wire.Observed, e
 	}
 	o.IP, o.HostPort = e.reachedAt(info)
 	o.Port, _ = strconv.Atoi(info.Config.Labels[labelPort]) // older agents set no label
-	o.Probe = info.Config.Labels[labelProbe]
+	o.Probe, o.Check = info.Config.Labels[labelProbe], wire.Check(info.Config.Labels[labelCheck])
 	o.Heartbeat, o.ImageDigest = info.Config.Labels[labelHeartbeat], info.Config.Labels[labelDigest]
 	return o, nil
 }

@@ -38,7 +38,7 @@ func (e *Engine) describe(m Making) (*container.Config, *container.HostConfig) {
 		Healthcheck: &container.HealthConfig{Test: []string{"NONE"}},
 	}
 	config.Labels[labelPort] = strconv.Itoa(spec.Port)
-	config.Labels[labelProbe] = spec.Probe
+	config.Labels[labelProbe], config.Labels[labelCheck] = spec.Probe, string(spec.Check)
 	config.Labels[labelPrivate] = strconv.FormatBool(spec.Private)
 	config.Labels[labelCopied] = strconv.FormatInt(m.Content.Size(), 10)
 	for _, b := range spec.Bundles {

@@ -46,6 +46,7 @@ const (
 	labelData       = "kiosc.data"
 	labelHeartbeat  = "kiosc.heartbeat" // as in wire.Observed
 	labelPort       = "kiosc.port"
+	labelCheck      = "kiosc.check"   // as in wire.Spec
 	labelProbe      = "kiosc.probe"   // as in wire.Spec
 	labelPrivate    = "kiosc.private" // as in wire.Spec
 	labelBinary     = "kiosc.binary"

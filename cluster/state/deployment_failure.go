@@ -4,6 +4,7 @@ import (
 	"errors"
 	"slices"
 	"strconv"
+	"strings"
 	"time"
 
 	"kiosc/cluster/fault"
@@ -42,6 +43,14 @@ func (c *Container) failDeployment(tx *Tx, instance string, reason msg.Text, at 
 		}
 	}
 	return errors.Join(c.save(tx), c.awaitTrialStop(tx, at))
+}
+
+// OutputExplains reports whether a reason only says that the app has exited or responds with a server error, so that
+// the cause is in its output.
+func OutputExplains(reason msg.Text) bool {
+	text := reason.String()
+	return strings.HasPrefix(text, "The app terminated with exit code") ||
+		strings.HasPrefix(text, "The app responds with HTTP status")
 }
 
 // primaryIntact reports whether the process of the previous revision has outlived the deployment.

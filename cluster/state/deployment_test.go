@@ -18,7 +18,8 @@ import (
 )
 
 // site plays the leader and the Docker host for the container c1. The first word of its command decides what a
-// process does: respond (good), exit (crash), fail with 500 (error), keep its port closed (mute), or have no image.
+// process does: respond (good), exit (crash), fail with 500 (error), keep its port closed (mute), have no image, or
+// respond although its code fails (broken).
 type site struct {
 	*fixture
 	now time.Time
@@ -141,6 +142,9 @@ func (s *site) work(in state.Instance) bool {
 	case command == "error" && in.Trial:
 		s.report(&in, state.ContainerReported{State: state.Running,
 			Closed: &state.ClosedPort{Port: 80, Open: true, Status: 500}})
+	case command == "broken" && in.Trial:
+		s.report(&in, state.ContainerReported{State: state.Running,
+			Closed: &state.ClosedPort{Port: 80, Open: true, Failure: "The app's code fails: no package"}})
 	default:
 		s.report(&in, state.ContainerReported{State: state.Running})
 	}
@@ -267,7 +271,7 @@ func TestDeployment_SwitchesWhenTheNewRevisionResponds(t *testing.T) {
 
 func TestDeployment_FailureRestoresThePreviousRevision(t *testing.T) {
 	reasons := map[string]string{"crash": "exit code 3", "error": "HTTP status 500", "mute": "5 minutes",
-		"missing": "no such image"}
+		"missing": "no such image", "broken": "code fails: no package"}
 	eachMode(t, func(t *testing.T, mode string) {
 		s := runningSite(t, mode)
 		good := s.app()

@@ -120,6 +120,8 @@ func (in *Instance) trialFailure(at time.Time) msg.Text {
 		return ""
 	case in.Status.Differs() || in.Status.RestartFailed() || in.StoppedForDisk():
 		return cmp.Or(msg.Stored(in.Status.Reason, in.Status.ReasonMsg), "The new instance is not running.")
+	case in.Closed != nil && in.Closed.Failure != "":
+		return in.Closed.Failure
 	case status != 0 && (!loading || in.neverAnswers(at)):
 		return msg.New("The app responds with HTTP status %s. Fix the error, or set a heartbeat URL if the start page "+
 			"works only for users.", strconv.Itoa(status))
@@ -132,6 +134,11 @@ func (in *Instance) trialFailure(at time.Time) msg.Text {
 	return msg.New("The app has not responded at its heartbeat URL for %d minutes.", int(answerPatience.Minutes()))
 }
 
+// DiscardsTrial reports whether a trial instance never serves, because users need their own name, volumes or values.
+func DiscardsTrial(s *spec.Spec) bool {
+	return s.OnDemand() && (s.Instances != spec.Seats || len(s.Parameters) > 0)
+}
+
 // succeed sends all further requests to the new revision.
 func (c *Container) succeed(tx *Tx, first *Instance, at time.Time) error {
 	d := &c.Deployment
@@ -139,8 +146,8 @@ func (c *Container) succeed(tx *Tx, first *Instance, at time.Time) error {
 	pool, err := tx.PoolOf(c.ID)
 	for _, in := range pool {
 		switch {
-		case in.Trial && c.Spec.OnDemand() && (c.Spec.Instances != spec.Seats || len(c.Spec.Parameters) > 0):
-			err = errors.Join(err, in.endTrial(tx, at)) // users need their own name, volumes and values
+		case in.Trial && DiscardsTrial(&c.Spec):
+			err = errors.Join(err, in.endTrial(tx, at))
 		case in.Trial:
 			in.Trial = false
 			err = errors.Join(err, in.save(tx))

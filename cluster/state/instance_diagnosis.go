@@ -129,6 +129,9 @@ var diagnoses = []struct {
 // Diagnose explains the reason of a failure. lastOutput is the last line that the app wrote, and is optional.
 func Diagnose(reason msg.Text, lastOutput string) Diagnosis {
 	text := reason.String()
+	if strings.HasPrefix(text, "The app's code fails") { // the app's own words follow
+		return Diagnosis{Cause: "Error in the code", Remedy: reason}
+	}
 	if named := missingCommand.FindStringSubmatch(text); named != nil {
 		return Diagnosis{
 			Cause: "Command not found",

@@ -1,6 +1,7 @@
 package state
 
 import (
+	"errors"
 	"net/netip"
 	"slices"
 	"strconv"
@@ -21,6 +22,8 @@ type ClosedPort struct {
 	// Status is the server error that it has been responding with, if any.
 	Open   bool `cbor:",omitempty"`
 	Status int  `cbor:",omitempty"`
+	// Failure says why the code of a trial instance does not run, although the app responds. It needs Level7.
+	Failure msg.Text `cbor:",omitempty"`
 }
 
 func (p *ClosedPort) suspect() bool { return p != nil && (p.Overdue || len(p.Listening) > 0) }
@@ -30,7 +33,7 @@ func (p *ClosedPort) equal(other *ClosedPort) bool {
 		return p == other
 	}
 	return p.Port == other.Port && p.Overdue == other.Overdue && slices.Equal(p.Listening, other.Listening) &&
-		p.Open == other.Open && p.Status == other.Status
+		p.Open == other.Open && p.Status == other.Status && p.Failure == other.Failure
 }
 
 // Diagnosis returns a label for lists, and the cause with its remedy, which continues a sentence about the app.
@@ -50,6 +53,8 @@ func (p *ClosedPort) Diagnosis() (label, cause msg.Text) {
 	port := strconv.Itoa(p.Port) // without digit grouping
 	label = msg.New("Port %s is closed", port)
 	switch {
+	case p.Failure != "":
+		return "Error in the code", "its code fails."
 	case p.Status != 0:
 		return "Server error", msg.New("it responds with HTTP status %s.", strconv.Itoa(p.Status))
 	case p.Open:
@@ -81,6 +86,17 @@ func (in *Instance) closedAfter(r *ContainerReported) *ClosedPort {
 		return nil
 	}
 	return r.Closed
+}
+
+// logWarnings logs what the check of a trial instance's code has noticed, with the report that makes it ready.
+func (in *Instance) logWarnings(tx *Tx, r *ContainerReported) (err error) {
+	if r.State != Running || r.Closed != nil || in.Closed == nil && in.DockerID == r.DockerID {
+		return nil
+	}
+	for _, text := range r.Warnings {
+		err = errors.Join(err, in.log(tx, LogEntry{Time: r.Time, Level: Warning, Process: ProcessTask, Text: text}))
+	}
+	return err
 }
 
 // AwaitsPort reports whether the process runs, but has not opened its port yet.

@@ -49,10 +49,14 @@ type ContainerReported struct {
 	// Closed is set if the app's port has not accepted a connection yet.
 	Closed     *ClosedPort `cbor:",omitempty"`
 	Suspension Suspension  `cbor:",omitzero"`
+	// Warnings are the lesser errors that the check of the app's code has found.
+	Warnings []string `cbor:",omitempty"`
 }
 
 func (c *ContainerReported) needs() FeatureLevel {
 	switch {
+	case len(c.Warnings) > 0 || c.Closed != nil && c.Closed.Failure != "":
+		return Level7
 	case c.Suspension != Suspension{} || c.ImageVolumes != nil || c.Closed != nil:
 		return ReleaseA3110a68
 	case c.OutOfMemory != nil || c.ImageDigest != "":
@@ -78,7 +82,7 @@ func (c *ContainerReported) apply(tx *Tx) (any, error) {
 		if !in.News(c) {
 			return nil, nil
 		}
-		return nil, errors.Join(c.applyObserved(tx, &in), tx.reconcile(in.Container, c.Time))
+		return nil, errors.Join(in.logWarnings(tx, c), c.applyObserved(tx, &in), tx.reconcile(in.Container, c.Time))
 	}
 	if c.Generation != in.Status.Generation || !in.Status.Pending() || c.Seq <= in.ReportSeq {
 		return nil, nil // an action of a user, or a later report, has overtaken it
@@ -89,6 +93,9 @@ func (c *ContainerReported) apply(tx *Tx) (any, error) {
 	in.ReportSeq = c.Seq
 	if c.Done && in.Status.Action == Stop && (c.State == Initial || c.State == Created) && tx.FeatureLevel() >= Level3 {
 		c.State = Exited // it never ran, and is as stopped as any other
+	}
+	if err := in.logWarnings(tx, c); err != nil {
+		return nil, err
 	}
 	in.observe(tx, c, c.State)
 	for i := range c.Lines {

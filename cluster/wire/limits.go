@@ -169,6 +169,11 @@ func (c *checker) observed(o *Observed) {
 	if o.Closed != nil {
 		c.listening(o.Closed.Listening)
 	}
+	c.count("findings", len(o.Findings), MaxFindings)
+	for _, f := range o.Findings {
+		c.text("kind of finding", string(f.Kind), maxID)
+		c.text("finding", f.Line, MaxFindingLine)
+	}
 }
 
 func (c *checker) listening(addresses []string) {

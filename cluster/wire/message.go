@@ -209,8 +209,11 @@ type Observed struct {
 	// Port is the app's port, from the label. Closed is set until it has accepted a connection.
 	Port   int         `cbor:",omitempty"`
 	Closed *ClosedPort `cbor:",omitempty"`
-	// Probe is Spec.Probe, from the label. Only the agent needs it.
+	// Findings are the result of Spec.Check. After a fatal one, Closed stays set.
+	Findings []Finding `cbor:",omitempty"`
+	// Probe and Check are those of the Spec, from the labels. Only the agent needs them.
 	Probe string `cbor:"-"`
+	Check Check  `cbor:"-"`
 	// Frozen means that a running Docker container is paused for a snapshot or a suspension. Only the agent needs it.
 	Frozen    bool        `cbor:"-"`
 	Suspended *Suspension `cbor:",omitempty"`

@@ -76,6 +76,8 @@ type Spec struct {
 	// Probe makes the app ready only after an HTTP response without a server error. It is a scheme (http, https or
 	// h2c), a colon and a path. Older agents ignore it.
 	Probe string `cbor:",omitempty"`
+	// Check also makes the app ready only if its code runs. Older agents ignore it.
+	Check Check `cbor:",omitempty"`
 	// KeepLog makes a stop or a deletion wait until the log has been sent.
 	KeepLog bool `cbor:",omitempty"`
 	// Bundles are copied into the container, and Dependencies is mounted read-only; see Inventory.SupportsBundles.

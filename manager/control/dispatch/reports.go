@@ -120,8 +120,11 @@ func (s *orderStream) command(r *wire.Report) *state.ContainerReported {
 		c.OutOfMemory = &state.OutOfMemory{Limit: o.OutOfMemory.Limit, Peak: o.OutOfMemory.Peak}
 	}
 	if o.Closed != nil && c.State == state.Running && s.d.hasLevel(state.ReleaseA3110a68) {
-		c.Closed = (*state.ClosedPort)(o.Closed)
+		p := o.Closed
+		c.Closed = &state.ClosedPort{Port: p.Port, Listening: p.Listening, Overdue: p.Overdue, Open: p.Open,
+			Status: p.Status}
 	}
+	s.d.addFindings(c, o.Findings)
 	if o.Suspended != nil && s.d.hasLevel(state.ReleaseA3110a68) {
 		c.Suspension = state.Suspension{IdleSince: now.Add(-max(0, o.Suspended.Idle)), Memory: o.Suspended.Memory}
 	}

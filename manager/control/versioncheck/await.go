@@ -96,18 +96,27 @@ var patience = map[phase]time.Duration{homeless: hostPatience, starting: startPa
 // await waits for a response. Otherwise it returns the verdict of the phase that has taken too long.
 func (c *Checker) await(ctx context.Context, id string, trial state.Trial) (v verdict, err error) {
 	since := make(map[phase]time.Time)
+	var in *state.Instance
 	err = c.poll(ctx, id, func(s *snapshot) bool {
 		var reached phase
-		reached, v = c.furthest(ctx, s, trial)
+		reached, v, in = c.furthest(ctx, s, trial)
 		if since[reached].IsZero() {
 			since[reached] = time.Now()
 		}
 		return time.Since(since[reached]) >= patience[reached]
 	})
-	return v, err
+	switch {
+	case err != nil || in == nil:
+	case v.result == state.CheckPassed && c.mayRunCode(in, trial):
+		v = c.runCode(ctx, in)
+	case v.result == state.CheckFailed && state.OutputExplains(v.reason):
+		v.reason = c.explain(ctx, in, v.reason)
+	}
+	return v, cmp.Or(err, ctx.Err())
 }
 
-func (c *Checker) furthest(ctx context.Context, s *snapshot, trial state.Trial) (reached phase, v verdict) {
+func (c *Checker) furthest(ctx context.Context, s *snapshot, trial state.Trial) (reached phase, v verdict,
+	best *state.Instance) {
 	v = skipped("The version was stopped or paused during the check.")
 	if len(s.instances) == 0 && s.container.Status.Reason != "" { // a quota has refused the replicas
 		v = skipped(msg.Stored(s.container.Status.Reason, s.container.Status.ReasonMsg))
@@ -119,13 +128,13 @@ func (c *Checker) furthest(ctx context.Context, s *snapshot, trial state.Trial) 
 			continue
 		}
 		if p, verdict := c.examine(ctx, in); p >= reached {
-			reached, v = p, verdict
+			reached, v, best = p, verdict, in
 		}
 		if reached == responding {
 			break
 		}
 	}
-	return reached, v
+	return reached, v, best
 }
 
 // examine returns an instance's phase, and the verdict if it gets no further.

@@ -1,4 +1,4 @@
-// Package versioncheck verifies that published versions still respond. It runs as a periodic task on the leader.
+// Package versioncheck verifies that published versions still work. It runs as a periodic task on the leader.
 //
 // Invariants:
 //   - One version is checked at a time, the least recently checked first.
@@ -16,6 +16,7 @@ import (
 
 	"github.com/google/uuid"
 
+	"kiosc/cluster/appcheck"
 	"kiosc/cluster/fault"
 	"kiosc/cluster/msg"
 	"kiosc/cluster/spec"
@@ -48,6 +49,10 @@ type Config struct {
 	Unenforced func(in *state.Instance) bool
 	// Request returns the HTTP status of an instance's start page. It must not count as a visit.
 	Request func(ctx context.Context, in *state.Instance) (status int, err error)
+	// App returns how to reach an instance for the check of its code, which must not count as a visit either.
+	App func(in *state.Instance) appcheck.App
+	// Secrets returns the values that a result must not show.
+	Secrets func(in *state.Instance) []string
 }
 
 // Checker runs the checks. Run must not be called concurrently.

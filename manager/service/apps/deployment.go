@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"time"
 
+	"kiosc/cluster/appcheck"
 	"kiosc/cluster/human"
 	"kiosc/cluster/msg"
 	"kiosc/cluster/state"
@@ -59,9 +60,14 @@ func (d *DeploymentView) readLog(tx *state.Tx, c *state.Container) error {
 	if d == nil {
 		return nil
 	}
-	lines, err := tx.DeploymentLog(c, deploymentLogLines)
+	lines, err := tx.DeploymentLog(c, appcheck.OutputLines)
+	var output []string
 	for _, line := range lines {
-		d.Log = append(d.Log, human.Truncate(plain(line.Text, false), maxDeploymentLine))
+		output = append(output, human.Truncate(plain(line.Text, false), maxDeploymentLine))
+	}
+	d.Log = output[max(0, len(output)-deploymentLogLines):]
+	if state.OutputExplains(d.Reason) {
+		d.Reason = appcheck.Explain(d.Reason, output, nil) // it quotes the log to those who may read it
 	}
 	return err
 }

@@ -5,10 +5,13 @@ import (
 	"context"
 	"fmt"
 	"io"
+	"net"
 	"net/http"
 	"net/url"
+	"strconv"
 	"strings"
 
+	"kiosc/cluster/appcheck"
 	"kiosc/cluster/spec"
 	"kiosc/cluster/state"
 	"kiosc/cluster/wire"
@@ -27,14 +30,38 @@ type Checks struct {
 	Subdomains bool
 }
 
-// Request returns the status of an instance's start page.
-func (c Checks) Request(ctx context.Context, in *state.Instance) (status int, err error) {
-	conn, err := c.Hub.DialUncounted(ctx, in.Node, wire.ProxyHeader{
+func (c Checks) dial(ctx context.Context, in *state.Instance) (net.Conn, error) {
+	return c.Hub.DialUncounted(ctx, in.Node, wire.ProxyHeader{
 		Container: in.ID,
 		DockerID:  in.DockerID,
 		Port:      in.Spec.Port,
 		TLS:       in.Spec.Protocol == spec.HTTPS,
 	})
+}
+
+func (c Checks) startPage(in *state.Instance) *url.URL {
+	page := &url.URL{Path: "/" + strings.TrimLeft(in.Spec.Path, "/")}
+	if in.Spec.KeepPrefix && !c.Subdomains {
+		page.Path = proxy.Prefix + in.Container + page.Path
+	}
+	if plain, err := url.PathUnescape(page.Path); err == nil {
+		page.Path, page.RawPath = plain, page.Path
+	}
+	return page
+}
+
+// App returns an instance for the check of its code. The agent adds TLS.
+func (c Checks) App(in *state.Instance) appcheck.App {
+	return appcheck.App{
+		URL:  "http://localhost:" + strconv.Itoa(in.Spec.Port) + c.startPage(in).String(),
+		User: state.CheckUser,
+		Dial: func(ctx context.Context) (net.Conn, error) { return c.dial(ctx, in) },
+	}
+}
+
+// Request returns the status of an instance's start page.
+func (c Checks) Request(ctx context.Context, in *state.Instance) (status int, err error) {
+	conn, err := c.dial(ctx, in)
 	if err != nil {
 		return 0, err
 	}
@@ -46,13 +73,7 @@ func (c Checks) Request(ctx context.Context, in *state.Instance) (status int, er
 	_ = conn.SetDeadline(deadline)
 	defer context.AfterFunc(ctx, func() { conn.Close() })()
 
-	page := &url.URL{Path: "/" + strings.TrimLeft(in.Spec.Path, "/")}
-	if in.Spec.KeepPrefix && !c.Subdomains {
-		page.Path = proxy.Prefix + in.Container + page.Path
-	}
-	if plain, err := url.PathUnescape(page.Path); err == nil {
-		page.Path, page.RawPath = plain, page.Path
-	}
+	page := c.startPage(in)
 	request := &http.Request{Method: http.MethodGet, URL: page, Host: "localhost", Close: true, Header: http.Header{
 		"Accept":           {"text/html,*/*"},
 		"User-Agent":       {"Kiosc scheduled check"},
