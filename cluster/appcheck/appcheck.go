@@ -85,7 +85,7 @@ var frameworks = []struct {
 	{[]string{`id="_dash-config"`}, (*visit).dash},
 	{[]string{`/shiny.min.js"`, `/shiny.js"`}, (*visit).shiny},
 	{[]string{"<title>Streamlit</title>", "Streamlit Inc.", "window.prerenderReady"}, (*visit).streamlit},
-	{[]string{"<marimo-server-token"}, (*visit).marimo},
+	{[]string{"<marimo-server-token", "__MARIMO_MOUNT_CONFIG__"}, (*visit).marimo},
 	{[]string{"voila_process", "voila/static/", "voila/templates/"}, (*visit).voila},
 	{[]string{"static/js/bokeh"}, (*visit).bokeh},
 }

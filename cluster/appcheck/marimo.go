@@ -12,12 +12,15 @@ import (
 	"kiosc/cluster/wire"
 )
 
-var marimoToken = regexp.MustCompile(`<marimo-server-token[^>]*data-token="([^"]*)"`)
+var (
+	marimoToken  = regexp.MustCompile(`(?:<marimo-server-token data-token=|"serverToken":\s*)["']([\w-]*)`)
+	marimoEditor = regexp.MustCompile(`(?:<marimo-mode data-mode=|"mode":\s*)["'](?:edit|home)`)
+)
 
 // marimo runs a notebook's cells. A failed cell is like a single output, unless it shows a broken installation.
 func (v *visit) marimo(ctx context.Context) {
 	token := marimoToken.FindSubmatch(v.body)
-	if token == nil || v.pageHas(`data-mode="edit"`) || v.pageHas(`"mode": "edit"`) { // an editor runs nothing
+	if token == nil || marimoEditor.Match(v.body) { // an editor runs nothing
 		return
 	}
 	id := uuid.NewString()

@@ -13,7 +13,7 @@ import (
 	"kiosc/cluster/state"
 )
 
-// Together, these limits stay below state.MaxTrial.
+// Together with appcheck.Patience, these limits stay below state.MaxTrial.
 const (
 	// hostPatience is how long a version may lack a reachable Docker host.
 	hostPatience = time.Minute

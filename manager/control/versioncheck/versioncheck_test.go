@@ -51,6 +51,7 @@ func run(t *testing.T, test func(s *site)) {
 				return s.unenforced
 			},
 			Request: func(_ context.Context, in *state.Instance) (int, error) { return s.respond(in) },
+			Secrets: func(*state.Instance) []string { return nil },
 		})
 		for _, name := range []string{"owner", "publisher", "delegate"} {
 			c.Do(&state.UserCreated{User: state.User{ID: name, Name: name, Active: true}})
