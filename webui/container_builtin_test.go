@@ -79,7 +79,8 @@ func TestBuiltInTemplates_CreateCompleteContainers(t *testing.T) {
 			require.True(t, b.IsRuntime() || b.Volumes[0].Personal())
 		}
 	}
-	require.Equal(t, []string{"Static site", "Shiny", "Shiny for Python", "Streamlit", "Dash", "Jupyter",
+	require.Equal(t, []string{"Static site", "Shiny", "Shiny for Python", "Streamlit", "Dash", "Flask", "FastAPI",
+		"Gradio", "Panel", "Voila", "marimo", "Plumber", "R Markdown with Shiny", "Quarto with Shiny", "Jupyter",
 		"JupyterLab", "RStudio", "CELLxGENE"}, titles)
 }
 

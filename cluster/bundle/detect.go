@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"cmp"
 	"io"
-	"path"
 	"slices"
 	"strings"
 
@@ -23,7 +22,8 @@ const (
 	detectionBudget = 1 << 28
 )
 
-var errDetectionCost = msg.Error("the detection rules are too expensive for this folder; specify the runtime")
+// ErrDetectionCost means that the rules exceed the limits of one detection.
+var ErrDetectionCost = msg.Error("the detection rules are too expensive for this folder; specify the runtime")
 
 // Scope is where a runtime is defined.
 type Scope string
@@ -35,7 +35,8 @@ const (
 	BuiltInScope Scope = "built-in"
 )
 
-func (s Scope) narrowerThan(other Scope) bool {
+// NarrowerThan reports whether a runtime of this scope takes precedence.
+func (s Scope) NarrowerThan(other Scope) bool {
 	return s == ProjectScope && other != ProjectScope || s == SiteScope && other == BuiltInScope
 }
 
@@ -56,7 +57,9 @@ type Match struct {
 	MainFile string
 }
 
-// Detect returns the runtimes whose rules match with the highest priority, in the given order. Several mean that the
+// Detect looks only at the top folder. The CLI runs it for managers that know nothing of Search and Find.
+//
+// It returns the runtimes whose rules match with the highest priority, in the given order. Several mean that the
 // bundle is ambiguous. If runtimes match the same files, those of the narrowest scope win. To find the main file for a
 // chosen runtime, pass only that one.
 //
@@ -71,7 +74,7 @@ func Detect(runtimes []Runtime, index Index, head func(File) ([]byte, error)) ([
 	var candidates []candidate
 	for i, r := range runtimes {
 		if d.spent += len(r.Rule) * parseCost; d.spent > detectionBudget {
-			return nil, errDetectionCost
+			return nil, ErrDetectionCost
 		}
 		lines, _ := parseRule(r.Rule)
 		for _, line := range lines {
@@ -99,7 +102,7 @@ func matchesOf(runtimes []Runtime, found [][]string) (matches []Match) {
 	for i, files := range found {
 		overruled := false
 		for j := 0; j < len(found) && files != nil && !overruled; j++ {
-			overruled = runtimes[j].Scope.narrowerThan(runtimes[i].Scope) && slices.Equal(found[j], files)
+			overruled = runtimes[j].Scope.NarrowerThan(runtimes[i].Scope) && slices.Equal(found[j], files)
 		}
 		if files == nil || overruled {
 			continue
@@ -113,7 +116,7 @@ func matchesOf(runtimes []Runtime, found [][]string) (matches []Match) {
 	return matches
 }
 
-// detection is one call of Detect.
+// detection is one call of Detect, Search or Find.
 type detection struct {
 	head func(File) ([]byte, error)
 	// byDepth has the files and the links to files by the number of slashes, which a glob must have too.
@@ -145,11 +148,9 @@ func (d *detection) match(line ruleLine) (files []string, err error) {
 	searched := 0
 	for _, p := range d.byDepth[strings.Count(line.glob, "/")] {
 		if d.spent += len(line.glob) * len(p.lower); d.spent > detectionBudget {
-			return nil, errDetectionCost
+			return nil, ErrDetectionCost
 		}
-		// As in a shell, a wildcard skips hidden files, such as the ._app.py that macOS leaves beside app.py.
-		hidden := path.Base(p.lower)[0] == '.' && path.Base(line.glob)[0] != '.'
-		if ok, _ := path.Match(line.glob, p.lower); !ok || hidden {
+		if !line.matchesName(p.lower) {
 			continue
 		}
 		ok := true
@@ -176,7 +177,7 @@ func (d *detection) text(f File) ([]byte, error) {
 		return text, nil
 	}
 	if len(d.texts) >= maxHeads {
-		return nil, errDetectionCost
+		return nil, ErrDetectionCost
 	}
 	raw, err := d.head(f)
 	if err != nil {

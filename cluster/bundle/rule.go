@@ -26,6 +26,7 @@ type ruleLine struct {
 	glob     string // in lowercase
 	// text is nil if the name suffices. steps is the size of its program.
 	text  *regexp.Regexp
+	tree  *syntax.Regexp
 	steps int
 }
 
@@ -82,12 +83,12 @@ func parseLine(text string) (line ruleLine, wrong msg.Text) {
 	if parts[3] == "" {
 		return line, ""
 	}
-	line.text, line.steps, wrong = compileText(parts[3])
+	wrong = line.compileText(parts[3])
 	return line, wrong
 }
 
-// compileText returns a search for literal text, or for the regular expression between two slashes.
-func compileText(text string) (_ *regexp.Regexp, steps int, wrong msg.Text) {
+// compileText sets a search for literal text, or for the regular expression between two slashes.
+func (line *ruleLine) compileText(text string) (wrong msg.Text) {
 	const (
 		invalid    = "The text between the slashes must be a regular expression."
 		tooComplex = "Use a simpler regular expression, without Unicode classes and large repetitions."
@@ -95,21 +96,22 @@ func compileText(text string) (_ *regexp.Regexp, steps int, wrong msg.Text) {
 	pattern := regexp.QuoteMeta(text)
 	if len(text) > 2 && text[0] == '/' && text[len(text)-1] == '/' {
 		if pattern = text[1 : len(text)-1]; slowPattern.MatchString(pattern) {
-			return nil, 0, tooComplex
+			return tooComplex
 		}
 	}
 	pattern = "(?m)" + pattern
 	tree, err := syntax.Parse(pattern, syntax.Perl)
 	if err != nil {
-		return nil, 0, invalid
+		return invalid
 	}
 	program, err := syntax.Compile(tree.Simplify())
 	if err != nil || len(program.Inst) > maxPatternSteps {
-		return nil, 0, tooComplex
+		return tooComplex
 	}
 	search, err := regexp.Compile(pattern)
 	if err != nil {
-		return nil, 0, invalid
+		return invalid
 	}
-	return search, len(program.Inst), ""
+	line.text, line.tree, line.steps = search, tree, len(program.Inst)
+	return ""
 }

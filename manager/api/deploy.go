@@ -165,8 +165,9 @@ const maxMatches = 1 << 20
 func (in *input) localFolder() *deploy.LocalFolder {
 	const wrong = "Expected an object with files and matches."
 	var folder *struct {
-		Files, Matches      json.RawMessage // decoded lists can be many times larger than their text
-		Checked, Summarizes bool
+		Files, Matches, Hits json.RawMessage // decoded lists can be many times larger than their text
+		Unread               string
+		Checked, Summarizes  bool
 	}
 	if in.value("folder", &folder, wrong); folder == nil {
 		return nil
@@ -180,6 +181,12 @@ func (in *input) localFolder() *deploy.LocalFolder {
 		in.faults.Add("folder", msg.New("The files cannot be deployed: %s.", err))
 	}
 	local := &deploy.LocalFolder{Index: index, IgnoreChecked: folder.Checked, Summarizes: folder.Summarizes}
+	if folder.Hits != nil {
+		local.Hits = &bundle.Hits{Unread: folder.Unread}
+		if len(folder.Hits) > maxMatches || json.Unmarshal(folder.Hits, &local.Hits.Files) != nil {
+			in.faults.Add("folder", wrong)
+		}
+	}
 	for _, m := range matches {
 		match := bundle.Match{Runtime: m.Runtime, Files: m.Files}
 		if local.Each = append(local.Each, match); m.Best {

@@ -141,8 +141,10 @@ func (s *codeSource) describe(runtimes []client.Runtime) (*client.LocalFolder, e
 		return text, err
 	}
 	// Rules that are too expensive match nothing. A specified runtime does not depend on them.
-	best, _ := bundle.Detect(rules, s.Index, head)
-	folder := &client.LocalFolder{Files: s.files, IgnoreChecked: true, Summarizes: true}
+	hits, _ := bundle.Search(rules, s.Index, head)
+	folder := &client.LocalFolder{Files: s.files, Hits: hits.Files, Unread: hits.Unread, IgnoreChecked: true,
+		Summarizes: true}
+	best, _ := bundle.Detect(rules, s.Index, head) // for older managers
 	for _, rule := range rules {
 		matches, _ := bundle.Detect([]bundle.Runtime{rule}, s.Index, head)
 		for _, m := range matches {

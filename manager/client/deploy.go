@@ -28,6 +28,11 @@ type LocalFolder struct {
 	Files []BundleFile `json:"files"`
 	// Matches are the runtimes whose detection rules match the files.
 	Matches []RuntimeMatch `json:"matches,omitempty"`
+	// Hits has the files whose text matches, by the regular expression of a detection rule. It takes precedence over
+	// Matches, which cover only the top folder.
+	Hits map[string][]string `json:"hits,omitzero"`
+	// Unread is the first file that was beyond the limits of that search.
+	Unread string `json:"unread,omitempty"`
 	// IgnoreChecked means that the client has rejected a .kioscignore that it could not read as Unicode.
 	IgnoreChecked bool `json:"checked,omitempty"`
 	// Summarizes means that the client derives the dependencies and their warnings from Deployment.Environment.

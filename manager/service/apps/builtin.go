@@ -26,7 +26,8 @@ const (
 	notebookPath = "/home/jovyan/work"
 	// Images without JupyterLab get the classic Notebook. Both read the NotebookApp options. The LabApp options keep
 	// JupyterLab from contacting PyPI and its news feed.
-	runJupyter = `sh -c 'exec "$(command -v jupyter-lab || command -v jupyter-notebook)" "$@"' jupyter ` +
+	runJupyter  = `sh -c '` + execJupyter
+	execJupyter = `exec "$(command -v jupyter-lab || command -v jupyter-notebook)" "$@"' jupyter ` +
 		`--no-browser --allow-root --ip=0.0.0.0 --port=8888 --notebook-dir=` + notebookPath +
 		` --NotebookApp.token= --NotebookApp.base_url=__KIOSC_BASE_URL__ --LabApp.extension_manager=readonly ` +
 		`--LabApp.news_url=None --LabApp.check_for_updates_class=jupyterlab.NeverCheckForUpdate`
@@ -34,7 +35,7 @@ const (
 
 // BuiltIns returns the built-in templates, the runtimes first. docs/cookbook.md describes the others.
 func BuiltIns() []BuiltIn {
-	return append(builtInRuntimes(),
+	return append(slices.Clone(builtInRuntimes()),
 		builtIn("0c8e2d47-31b9-4f6a-8e25-000000000002", "Python notebooks, with a personal volume for each user.",
 			spec.Spec{
 				Title:      "JupyterLab",

@@ -1,13 +1,21 @@
 package apps
 
+import (
+	"strings"
+
+	"kiosc/cluster/environment"
+)
+
 // The install commands of the built-in runtimes. Each ends with the lock file, so it is skipped if the folder has none;
 // see spec.Spec.NeedsLockFile. Changing one makes new deployments install their dependencies again.
 const (
 	// PipInstallCommand accepts further package names at its end. Unlike --target, --user skips the packages that the
 	// image has.
-	PipInstallCommand = `PYTHONUSERBASE=/kiosc-deps PIP_BREAK_SYSTEM_PACKAGES=1 PIP_ROOT_USER_ACTION=ignore ` +
-		`python3 -m pip install --user --no-cache-dir --no-input --disable-pip-version-check ` +
-		`--no-warn-script-location --progress-bar off -r "$KIOSC_LOCK_FILE"`
+	PipInstallCommand = pipVariables + " " + pipInstall + ` -r "$KIOSC_LOCK_FILE"`
+
+	pipVariables = `PYTHONUSERBASE=/kiosc-deps PIP_BREAK_SYSTEM_PACKAGES=1 PIP_ROOT_USER_ACTION=ignore`
+	pipInstall   = `python3 -m pip install --user --no-cache-dir --no-input --disable-pip-version-check ` +
+		`--no-warn-script-location --progress-bar off`
 
 	// RenvInstallCommand first installs renv into a temporary library if the image lacks it. Without renv's cache, the
 	// result has copies instead of links. renv records the mirror's URL in each package, so its credentials are removed.
@@ -60,3 +68,21 @@ const (
 	// RenvEnvironment also keeps the folder's .Rprofile from activating renv, which would hide the packages.
 	RenvEnvironment = `"RENV_ACTIVATE_PROJECT":"FALSE","RENV_CONFIG_AUTOLOADER_ENABLED":"FALSE","R_LIBS":"/kiosc-deps"`
 )
+
+// pipInstallWith returns a command that installs the lock file and a framework. If one requirement has a hash, pip
+// wants one for each, so the framework gets a second call that keeps the installed versions.
+func pipInstallWith(packages string) string {
+	return `export ` + pipVariables + `
+pip_install() { ` + pipInstall + ` "$@"; }
+if grep -q -e --hash "$KIOSC_LOCK_FILE"; then
+  pip_install -r "$KIOSC_LOCK_FILE" &&
+    python3 -m pip list --user --format freeze --disable-pip-version-check | pip_install -c /dev/stdin ` + packages + `
+else
+  pip_install -r "$KIOSC_LOCK_FILE" ` + packages + `
+fi`
+}
+
+// FormerInstallCommand returns the command that earlier releases stored for a Python framework.
+func FormerInstallCommand(f environment.Framework) string {
+	return PipInstallCommand + " " + strings.ReplaceAll(strings.Join(f, " "), "python:", "")
+}

@@ -23,6 +23,8 @@ type RuntimeError struct {
 	Ambiguous bool
 	// Unknown is the specified runtime, if it does not exist.
 	Unknown string
+	// doubt is another reason to ask.
+	doubt msg.Text
 }
 
 func (e *RuntimeError) Error() string { return e.Text().String() }
@@ -39,6 +41,8 @@ func (e *RuntimeError) Text() msg.Text {
 		return msg.New("The runtime \"%s\" does not exist. Choose one of: %s.", human.Truncate(e.Unknown, 64), list)
 	case e.Ambiguous:
 		return msg.New("Several runtimes match these files. Choose one of: %s.", list)
+	case e.doubt != "":
+		return e.doubt
 	default:
 		return msg.New("No runtime matches these files. Check the folder, or choose one of: %s.", list)
 	}
@@ -62,36 +66,19 @@ type ChoiceError struct {
 func (e *ChoiceError) Error() string { return e.cause.Error() }
 func (e *ChoiceError) Unwrap() error { return e.cause }
 
-func candidatesOf(matches ...bundle.Match) (list []Candidate) {
-	for _, m := range matches {
-		for _, file := range m.Files {
-			list = append(list, Candidate{m.Runtime, file})
-		}
-	}
-	return list
-}
-
 // code is a folder as far as a deployment needs to know it.
 type code struct {
-	index bundle.Index
-	// best returns the matches among all runtimes, and of those of one runtime.
-	best func([]templates.Runtime) ([]bundle.Match, error)
-	of   func(templates.Runtime) ([]bundle.Match, error)
+	index  bundle.Index
+	search func([]bundle.Runtime) (bundle.Hits, error)
+	found  *survey
 }
 
 func (s *Service) storedCode(ctx context.Context, p *plan, id string) (code, error) {
 	stored, err := s.cfg.Bundles.Code(ctx, p.actor, p.project, id)
-	detect := func(list []templates.Runtime) ([]bundle.Match, error) {
-		matches, err := bundle.Detect(templates.Rules(list...), stored.Entries, func(f bundle.File) ([]byte, error) {
+	return code{index: stored.Entries, search: func(rules []bundle.Runtime) (bundle.Hits, error) {
+		return bundle.Search(rules, stored.Entries, func(f bundle.File) ([]byte, error) {
 			return s.cfg.Store.ReadFile(ctx, &stored.Bundle, stored.Entries, f.Path, bundle.HeadSize)
 		})
-		if err != nil && ctx.Err() == nil && !errors.As(err, new(*fault.Error)) {
-			err = fault.Field(fieldRuntime, msg.New("The files cannot be deployed: %s.", err))
-		}
-		return matches, err
-	}
-	return code{stored.Entries, detect, func(r templates.Runtime) ([]bundle.Match, error) {
-		return detect([]templates.Runtime{r})
 	}}, err
 }
 
@@ -106,36 +93,54 @@ func (f *LocalFolder) warnings() []msg.Text {
 }
 
 func (f *LocalFolder) code() code {
-	return code{
-		index: f.Index,
-		best:  func([]templates.Runtime) ([]bundle.Match, error) { return f.Best, nil },
-		of: func(r templates.Runtime) ([]bundle.Match, error) {
-			other := func(m bundle.Match) bool { return m.Runtime != r.Name }
-			return slices.DeleteFunc(slices.Clone(f.Each), other), nil
-		},
+	return code{index: f.Index, search: func(rules []bundle.Runtime) (bundle.Hits, error) {
+		if f.Hits == nil {
+			return bundle.HitsOf(rules, f.Best, f.Each), nil
+		}
+		return *f.Hits, nil
+	}}
+}
+
+// survey searches the files when it is first called.
+func (c *code) survey(all []templates.Runtime) (*survey, error) {
+	if c.found != nil {
+		return c.found, nil
 	}
+	hits, err := c.search(templates.Rules(all...))
+	if err == nil {
+		c.found, err = newSurvey(all, c.index, hits)
+	}
+	if errors.Is(err, bundle.ErrDetectionCost) {
+		err = fault.Field(fieldRuntime, msg.New("The files cannot be deployed: %s.", err))
+	}
+	return c.found, err
 }
 
 // files returns the candidates for the main file.
-func (c code) files(r *templates.Runtime) ([]string, error) {
+func (c *code) files(all []templates.Runtime, r *templates.Runtime) ([]string, error) {
 	if r == nil {
 		return nil, nil
 	}
-	matches, err := c.of(*r)
-	if len(matches) == 0 {
+	found, err := c.survey(all)
+	if fault.CodeOf(err) == fault.Invalid { // a specified runtime does not depend on the rules of the others
+		alone := code{index: c.index, search: c.search}
+		found, err = alone.survey([]templates.Runtime{*r})
+	}
+	if err != nil {
 		return nil, err
 	}
-	return matches[0].Files, err
+	return found.mainFiles(r.Name), nil
 }
 
-func (c code) has(file string) bool {
+func (c *code) has(file string) bool {
 	resolved, _ := c.index.Resolve(file)
 	_, ok := c.index.Find(resolved)
 	return ok
 }
 
 // chooseRuntime leaves p.runtime nil for settings that need no runtime, or whose template is gone.
-func (p *plan) chooseRuntime(all []templates.Runtime) error {
+func (s *Service) chooseRuntime(ctx context.Context, p *plan) error {
+	all := p.runtimes
 	if p.exists() && p.before.Spec.IsRuntime() && p.before.Template != "" {
 		at := slices.IndexFunc(all, func(r templates.Runtime) bool { return r.StandsFor(p.before.Template) })
 		if at >= 0 {
@@ -150,41 +155,117 @@ func (p *plan) chooseRuntime(all []templates.Runtime) error {
 		}
 		return nil
 	case p.exists():
-		p.runtime = p.former
-		return nil
+		if p.runtime = p.former; !s.contradicts(ctx, p) {
+			return nil
+		}
 	case p.given("repository") && p.given("bundle_path"):
 		return nil
 	}
-	matches, err := p.code.best(all)
-	matching := slices.DeleteFunc(slices.Clone(all), func(r templates.Runtime) bool {
-		return !slices.ContainsFunc(matches, func(m bundle.Match) bool { return m.Runtime == r.Name })
+	found, err := p.code.survey(all)
+	if err != nil {
+		return err
+	}
+	switch file := p.givenMainFile(); {
+	case file == "":
+		return p.decide(found.detect(p.code.index))
+	case !p.code.has(file):
+		return p.locate(errNoMainFile(file))
+	default:
+		return p.decide(found.detectFile(p.code.index, file))
+	}
+}
+
+// decide takes the runtime of the only app, or returns the question.
+func (p *plan) decide(v verdict) error {
+	matching := slices.DeleteFunc(slices.Clone(p.runtimes), func(r templates.Runtime) bool {
+		return !slices.ContainsFunc(v.candidates, func(c Candidate) bool { return c.Runtime == r.Name })
 	})
 	switch {
-	case err != nil:
-		return err
 	case len(matching) == 0:
-		return &RuntimeError{Choices: all}
+		return &RuntimeError{Choices: p.runtimes, doubt: v.doubt}
+	case v.doubt != "":
+		return &ChoiceError{v.candidates, &RuntimeError{Choices: p.runtimes, doubt: v.doubt}}
 	case len(matching) > 1:
-		return &ChoiceError{candidatesOf(matches...), &RuntimeError{Choices: matching, Ambiguous: true}}
+		return &ChoiceError{v.candidates, &RuntimeError{Choices: matching, Ambiguous: true}}
+	case len(v.candidates) > 1:
+		return errSeveralFiles(v.candidates)
 	}
-	p.runtime = &matching[0]
+	if p.runtime, p.detected = &matching[0], v.candidates[0].MainFile; len(v.others) > 0 {
+		p.warnings = append(p.warnings, msg.New("The folder also has other apps: %s. To deploy one of them, choose it as "+
+			"the main file.", listOf(v.others)))
+	}
 	return nil
+}
+
+// contradicts reports whether the user has chosen a main file that belongs to another runtime than the container's.
+func (s *Service) contradicts(ctx context.Context, p *plan) bool {
+	file := p.givenMainFile()
+	if file == "" || p.former == nil || p.former.Detect == "" {
+		return false
+	}
+	// If the search fails, so does the deployment later, or it does not need one.
+	fits := func(c *code) (own, other bool) {
+		found, err := c.survey(p.runtimes)
+		if err != nil || found.isOwn(p.former.Name) {
+			return false, false
+		}
+		matches := ofFile(found.findings, file)
+		own = slices.ContainsFunc(matches, func(f bundle.Finding) bool { return f.Runtime == p.former.Name })
+		return own, len(matches) > 0 && !own
+	}
+	if _, other := fits(&p.code); !other || file != p.before.Spec.MainFile {
+		return other
+	}
+	// If the rule did not match the file before either, the user has chosen the runtime despite it.
+	present, err := s.storedCode(ctx, p, p.before.Spec.Bundle)
+	if err != nil {
+		return false
+	}
+	own, _ := fits(&present)
+	return own
+}
+
+func (p *plan) givenMainFile() string {
+	var named spec.Spec
+	if one, ok := p.deciding(fieldMainFile); ok {
+		one.apply(&named) // define reports its errors
+	}
+	return mainFileOf(&named)
+}
+
+func mainFileOf(s *spec.Spec) string { return strings.TrimPrefix(strings.TrimSpace(s.MainFile), "./") }
+
+// needsMainFile is false for a runtime that can serve the whole folder. r can be nil.
+func needsMainFile(s *spec.Spec, r *templates.Runtime) bool {
+	return strings.Contains(s.Command+s.Entrypoint, spec.MainFilePlaceholder) || r == nil || r.MainFile != ""
+}
+
+func errNoMainFile(file string) error {
+	return fault.Field(fieldMainFile, msg.New("The folder has no file \"%s\", or it is skipped.", file))
+}
+
+func errSeveralFiles(candidates []Candidate) error {
+	var files []string
+	for _, c := range candidates {
+		files = append(files, c.MainFile)
+	}
+	return &ChoiceError{candidates, fault.Field(fieldMainFile, msg.New("Several files could start the app: %s. Choose "+
+		"one as the main file.", timeline.ShortList(files)))}
 }
 
 // chooseMainFile follows the runtime's rule, unless the user has chosen a file that still exists.
 func (s *Service) chooseMainFile(ctx context.Context, p *plan, to *spec.Spec) error {
-	current := strings.TrimPrefix(strings.TrimSpace(to.MainFile), "./")
-	if p.given(fieldMainFile) {
-		if current != "" && !p.code.has(current) {
-			return fault.Field(fieldMainFile, msg.New("The folder has no file \"%s\", or it is skipped.", current))
-		}
+	current := mainFileOf(to)
+	switch {
+	case p.given(fieldMainFile) && current != "" && !p.code.has(current):
+		return errNoMainFile(current)
+	case p.given(fieldMainFile) || !usesMainFile(to):
+		return nil
+	case p.detected != "":
+		to.MainFile = p.detected
 		return nil
 	}
-	command := to.Command + to.Entrypoint
-	if !strings.Contains(command+string(to.Environment), spec.MainFilePlaceholder) {
-		return nil
-	}
-	candidates, err := p.code.files(p.runtime)
+	candidates, err := p.code.files(p.runtimes, p.runtime)
 	if err != nil || slices.Contains(candidates, current) {
 		return err
 	}
@@ -195,15 +276,17 @@ func (s *Service) chooseMainFile(ctx context.Context, p *plan, to *spec.Spec) er
 		}
 		return nil
 	}
-	needed := strings.Contains(command, spec.MainFilePlaceholder) || p.runtime == nil || p.runtime.MainFile != ""
+	needed, present := needsMainFile(to, p.runtime), current != "" && p.code.has(current)
 	switch {
-	case len(candidates) == 1:
+	case len(candidates) == 1 && (!present || !needed || !strings.Contains(candidates[0], "/")):
 		to.MainFile = candidates[0]
-	case current != "" && p.code.has(current):
+	case present:
 	case len(candidates) > 1 && needed:
-		return &ChoiceError{candidatesOf(bundle.Match{Runtime: p.runtime.Name, Files: candidates}),
-			fault.Field(fieldMainFile, msg.New("Several files could start the app: %s. Choose one as the main file.",
-				timeline.ShortList(candidates)))}
+		var list []Candidate
+		for _, file := range candidates {
+			list = append(list, Candidate{p.runtime.Name, file})
+		}
+		return errSeveralFiles(list)
 	case len(candidates) > 1 || !needed && (!redeploys || p.runtimeName != ""):
 		to.MainFile = ""
 	case current == "":
@@ -221,7 +304,7 @@ func (s *Service) wasDetected(ctx context.Context, p *plan) bool {
 	if err != nil {
 		return false // the deployment repairs lost code
 	}
-	files, err := present.files(p.runtime)
+	files, err := present.files(p.runtimes, p.runtime)
 	if len(files) != 1 {
 		return err == nil && p.before.Spec.MainFile == ""
 	}

@@ -71,6 +71,8 @@ type Input struct {
 // LocalFolder describes code that has not been uploaded.
 type LocalFolder struct {
 	Index bundle.Index
+	// Hits is the result of bundle.Search. Older CLIs send only Best and Each.
+	Hits *bundle.Hits
 	// Best is the result of bundle.Detect for all runtimes, and Each joins the results for the single ones.
 	Best, Each []bundle.Match
 	// IgnoreChecked is not set by older CLIs, for which a pattern in a legacy encoding matches nothing.

@@ -2,6 +2,7 @@ package deploy_test
 
 import (
 	"encoding/json"
+	"errors"
 	"fmt"
 	"strings"
 	"testing"
@@ -76,7 +77,7 @@ func (s site) refused(in deploy.Input) string {
 }
 
 func problems(err error) string {
-	if invalid, ok := err.(*fault.Error); ok && len(invalid.Fields) > 0 {
+	if invalid, ok := errors.AsType[*fault.Error](err); ok && len(invalid.Fields) > 0 {
 		text, _ := json.Marshal(invalid.Fields)
 		return strings.ReplaceAll(string(text), `\"`, `"`)
 	}

@@ -35,7 +35,10 @@ type plan struct {
 	works bool
 	// former is the container's runtime before the deployment. Both can be nil.
 	runtime, former *templates.Runtime
-	updatePackages  bool
+	runtimes        []templates.Runtime
+	// detected is the main file, if detection has chosen the runtime.
+	detected       string
+	updatePackages bool
 	// obstacle says why the site cannot give the container the built variant. upgradable means that it could.
 	obstacle   msg.Text
 	upgradable bool
@@ -92,11 +95,10 @@ func (s *Service) plan(ctx context.Context, a auth.Actor, project string, in Inp
 	} else if err != nil {
 		return nil, err
 	}
-	all, err := s.cfg.Templates.Runtimes(a, project)
-	if err != nil {
+	if p.runtimes, err = s.cfg.Templates.Runtimes(a, project); err != nil {
 		return nil, err
 	}
-	if err := p.chooseRuntime(all); err != nil {
+	if err := s.chooseRuntime(ctx, p); err != nil {
 		if unknown, ok := errors.AsType[*RuntimeError](err); ok && in.Runtime == "" && unknown.Unknown != "" {
 			return nil, configError(atLine(file.runtimeLine, unknown.Text()))
 		}

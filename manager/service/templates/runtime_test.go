@@ -104,7 +104,7 @@ func TestRuntimes_CopiesReplaceTheirOriginal(t *testing.T) {
 	own := must(svc.CopyTemplate(ctx, root, site.ID, s.Project))
 	require.Equal(t, own.ID, find(s.Project, "Shiny").ID)
 	require.Equal(t, site.ID, find("", "shiny").ID)
-	require.Len(t, runtimes(t, s, s.Project), 6)
+	require.Len(t, runtimes(t, s, s.Project), 15)
 	must(svc.CopyTemplate(ctx, root, builtIn.ID, s.Project))
 	require.Equal(t, "shiny-copy:app.R", detect(t, runtimes(t, s, s.Project), "app.R"), "the oldest has the name")
 

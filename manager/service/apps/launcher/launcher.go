@@ -1,0 +1,42 @@
+// Package launcher has the commands of the built-in runtimes. Each is a short script that finds the app in the main
+// file and serves it. Containers store their command, so a change here affects only new ones.
+//
+// Invariants:
+//   - A command works in a runtime's image and in a built environment, and needs only the framework's packages.
+//   - It reads MAIN_FILE and CONTAINER_PORT, and contacts no other host.
+//   - No script contains a single quote, so the stored command is as readable as the file.
+package launcher
+
+import (
+	"embed"
+	"strings"
+)
+
+//go:embed scripts
+var scripts embed.FS
+
+// Python returns a command that runs common.py and then the named scripts.
+func Python(names ...string) string {
+	return "python3 -c " + quoted(append([]string{"common.py"}, names...))
+}
+
+// R returns a command that runs a script. The shell passes it in a variable, because Rscript splits and limits the text
+// of -e.
+func R(name string) string {
+	return `sh -c 'LAUNCHER=$0 exec Rscript -e "eval(parse(text = Sys.getenv(\"LAUNCHER\")))"' ` + quoted([]string{name})
+}
+
+// Shell returns a command that runs a script.
+func Shell(name string) string { return "sh -c " + quoted([]string{name}) }
+
+func quoted(names []string) string {
+	var parts []string
+	for _, name := range names {
+		text, err := scripts.ReadFile("scripts/" + name)
+		if err != nil {
+			panic(err) // the names are constants
+		}
+		parts = append(parts, string(text))
+	}
+	return "'\n" + strings.Join(parts, "\n") + "'"
+}

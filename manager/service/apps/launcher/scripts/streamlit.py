@@ -1,0 +1,1 @@
+execute("streamlit", "run", "--server.port", port, main)
