@@ -97,8 +97,10 @@ func sameInGerman(t *testing.T) (same []string) {
 	}
 	same = append(same, "Images – Kiosc", "kiosc.invalid/static:1")
 	same = append(same, "Shiny", "JupyterLab", "RStudio", "Streamlit", "Dash", "CELLxGENE", "Jupyter",
-		"Shiny for Python", "Static site", "[console]")
-	for _, name := range []string{"static", "shiny", "shiny-python", "streamlit", "dash", "jupyter"} {
+		"Shiny for Python", "Static site", "[console]", "Flask", "FastAPI", "Gradio", "Panel", "Voila", "marimo",
+		"Plumber", "R Markdown with Shiny", "Quarto with Shiny")
+	for _, name := range []string{"static", "shiny", "shiny-python", "streamlit", "dash", "jupyter", "flask", "fastapi",
+		"gradio", "panel", "voila", "marimo", "plumber", "rmarkdown", "quarto"} {
 		same = append(same, "Runtime: "+name)
 	}
 	return append(same, strings.Split("Kiosc test|Apps – Kiosc|Mice|Mice – Kiosc|in Mice|About <i>mice</i>|3 – Kiosc|"+

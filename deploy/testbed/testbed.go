@@ -140,6 +140,14 @@ func (k *Kiosc) Run() {
 	k.process.waitFor(k.Ready)
 }
 
+// Restart stops the program and runs it with further settings.
+func (k *Kiosc) Restart(env ...string) {
+	k.Helper()
+	k.Stop()
+	k.env = append(k.env, env...)
+	k.Run()
+}
+
 // LocalAgent is a kiosc agent on the local Docker, as on a Docker host of its own.
 type LocalAgent struct {
 	k       *Kiosc

@@ -150,10 +150,12 @@ const pageReady = `(document.readyState === "complete" ||
 	performance.getEntriesByType("navigation")[0]?.domContentLoadedEventEnd > 0)`
 
 // until waits for a script to be true in a page that is ready.
-func (b *browser) until(what, script string) {
+func (b *browser) until(what, script string) { b.Helper(); b.untilFor(stepTimeout, what, script) }
+
+func (b *browser) untilFor(limit time.Duration, what, script string) {
 	b.Helper()
 	ok := false
-	for end := time.Now().Add(stepTimeout); !ok && time.Now().Before(end); {
+	for end := time.Now().Add(limit); !ok && time.Now().Before(end); {
 		v, err := inStep(b, chromedp.Evaluate[bool](pageReady+" && !!("+script+")"))
 		ok = err == nil && v
 		if !ok {

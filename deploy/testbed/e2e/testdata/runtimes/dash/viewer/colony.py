@@ -1,0 +1,2 @@
+def describe():
+    return open("mice.txt").read().strip() + " mice"
