@@ -22,19 +22,46 @@ import (
 // installOutputRate slows down an install command that writes more output, in bytes per second.
 const installOutputRate = 1 << 20
 
-func (a *Agent) install(ctx context.Context, t *transfer.Task,
-	job transfer.Install) (r transfer.InstallResult, _ error) {
+func (a *Agent) install(ctx context.Context, t *transfer.Task, job transfer.Install) (transfer.InstallResult, error) {
+	return a.runInstall(ctx, t, job, nil)
+}
+
+func (a *Agent) buildEnvironment(ctx context.Context, t *transfer.Task,
+	job transfer.BuildEnvironment) (transfer.InstallResult, error) {
+	build, err := a.bundles.BeginBuild(ctx, t, job.Image.Project, job.Image.Name)
+	if err != nil {
+		return transfer.InstallResult{}, err
+	}
+	defer build.End(ctx)
+	return a.runInstall(ctx, t, job.Install, &engine.Builder{
+		Result:  build.Result,
+		Cache:   build.Packages,
+		Measure: build.Measure,
+		Succeeded: func() error {
+			stream, err := openInstallStream(ctx, t, transfer.InstallFiles)
+			if err != nil {
+				return err
+			}
+			return build.Send(ctx, stream)
+		},
+	})
+}
+
+func openInstallStream(ctx context.Context, t *transfer.Task, kind byte) (*transfer.Stream, error) {
+	stream, err := t.Open(ctx)
+	if err == nil {
+		_, err = stream.Write([]byte{kind})
+	}
+	return stream, err
+}
+
+// runInstall runs the job's command, unless builder is set.
+func (a *Agent) runInstall(ctx context.Context, t *transfer.Task, job transfer.Install,
+	builder *engine.Builder) (r transfer.InstallResult, _ error) {
 	if job.Image.Exact == nil {
 		return r, errNoExactImage
 	}
-	open := func(kind byte) (*transfer.Stream, error) {
-		stream, err := t.Open(ctx)
-		if err == nil {
-			_, err = stream.Write([]byte{kind})
-		}
-		return stream, err
-	}
-	output, err := open(transfer.InstallOutput)
+	output, err := openInstallStream(ctx, t, transfer.InstallOutput)
 	if err != nil {
 		return r, err
 	}
@@ -76,12 +103,13 @@ func (a *Agent) install(ctx context.Context, t *transfer.Task,
 		},
 		Measured: func(bytes int64) { t.Report(transfer.Progress{Done: bytes}) },
 		Files: func(files io.Reader) error {
-			stream, err := open(transfer.InstallFiles)
+			stream, err := openInstallStream(ctx, t, transfer.InstallFiles)
 			if err == nil {
 				_, err = io.Copy(stream, files)
 			}
 			return err
 		},
+		Builder: builder,
 	})
 }
 

@@ -18,6 +18,7 @@ func (a *Agent) transferHandlers() transfer.Handlers {
 	a.volumes.Register(h)
 	a.bundles.Register(h)
 	transfer.Handle(h, a.install)
+	transfer.Handle(h, a.buildEnvironment)
 	a.handleSnapshotJobs(h)
 	return h
 }

@@ -1,5 +1,6 @@
 // Package bundles caches the bundles of a Docker host's apps, and prepares them for Docker containers. Parts are files
 // in the agent's directory. Dependencies are extracted into a Docker volume, which a file in that directory refers to.
+// The build of an environment leaves such a volume, and a package cache, which is another volume that no app mounts.
 //
 // Invariants:
 //   - Content is verified when it arrives, and a part again before each use. Anything may be deleted at any time.
@@ -31,9 +32,10 @@ import (
 
 // The suffixes of the files in a project's directory. Their names are digests.
 const (
-	partSuffix    = ".part"
-	volumeSuffix  = ".volume"
-	partialSuffix = ".partial"
+	partSuffix     = ".part"
+	volumeSuffix   = ".volume"
+	packagesSuffix = ".packages" // has the size of a package cache
+	partialSuffix  = ".partial"
 )
 
 // keepAliveEvery keeps the manager from canceling a job that waits for another.
@@ -116,20 +118,10 @@ func (c *Cache) load(ctx context.Context, task *transfer.Task, job transfer.Load
 
 // lock serializes the loads of a file, so that concurrent starts share one.
 func (c *Cache) lock(ctx context.Context, d *download, file string) (release func(), err error) {
-	for mine := make(chan struct{}); ; {
-		c.mu.Lock()
-		other := c.loading[file]
-		if other == nil {
-			c.loading[file] = mine
-		}
-		c.mu.Unlock()
-		if other == nil {
-			return func() {
-				c.mu.Lock()
-				defer c.mu.Unlock()
-				delete(c.loading, file)
-				close(mine)
-			}, nil
+	for {
+		release, other := c.tryLock(file)
+		if release != nil {
+			return release, nil
 		}
 		select {
 		case <-other:
@@ -139,6 +131,23 @@ func (c *Cache) lock(ctx context.Context, d *download, file string) (release fun
 			return nil, ctx.Err()
 		}
 	}
+}
+
+// tryLock returns either a function that releases the lock, or a channel that its holder closes.
+func (c *Cache) tryLock(file string) (release func(), other <-chan struct{}) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if other := c.loading[file]; other != nil {
+		return nil, other
+	}
+	mine := make(chan struct{})
+	c.loading[file] = mine
+	return func() {
+		c.mu.Lock()
+		defer c.mu.Unlock()
+		delete(c.loading, file)
+		close(mine)
+	}, nil
 }
 
 func (c *Cache) loadPart(ctx context.Context, d *download, file string, part oci.Blob) error {
@@ -177,6 +186,13 @@ func (c *Cache) write(file string, content func(io.Writer) error) error {
 		return err
 	}
 	return os.Rename(f.Name(), file)
+}
+
+func (c *Cache) writeText(file, text string) error {
+	return c.write(file, func(w io.Writer) error {
+		_, err := io.WriteString(w, text)
+		return err
+	})
 }
 
 // copy requests a part from the manager.

@@ -19,7 +19,7 @@ func (c *Cache) Open(ctx context.Context, spec *wire.Spec) (content engine.Conte
 		}
 	}()
 	if spec.Dependencies != nil {
-		if content.Dependencies, err = c.dependencies(ctx, spec.Project, spec.Dependencies); err != nil {
+		if content.Dependencies, err = c.dependencies(ctx, spec.Project, spec.Dependencies.ID); err != nil {
 			return content, nil, err
 		}
 	}

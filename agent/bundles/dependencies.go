@@ -2,7 +2,6 @@ package bundles
 
 import (
 	"context"
-	"crypto/rand"
 	"errors"
 	"io"
 	"os"
@@ -39,8 +38,8 @@ func volumeIn(file string) transfer.Volume {
 }
 
 // dependencies returns the volume with a bundle, or ErrMissing.
-func (c *Cache) dependencies(ctx context.Context, project string, b *wire.Bundle) (transfer.Volume, error) {
-	file, err := c.file(project, b.ID, volumeSuffix)
+func (c *Cache) dependencies(ctx context.Context, project, id string) (transfer.Volume, error) {
+	file, err := c.file(project, id, volumeSuffix)
 	if err != nil {
 		return transfer.Volume{}, err
 	}
@@ -56,7 +55,7 @@ func (c *Cache) dependencies(ctx context.Context, project string, b *wire.Bundle
 	return v, err
 }
 
-// loadDependencies fills a volume with a new name each time, because apps may still mount one that the cache has lost.
+// loadDependencies fills a new volume, unless the host has one.
 func (c *Cache) loadDependencies(ctx context.Context, d *download, project string, b *wire.Bundle) error {
 	file, err := c.file(project, b.ID, volumeSuffix)
 	if err != nil {
@@ -67,20 +66,17 @@ func (c *Cache) loadDependencies(ctx context.Context, d *download, project strin
 		return err
 	}
 	defer release()
-	if _, err := c.dependencies(ctx, project, b); !errors.Is(err, ErrMissing) {
+	if _, err := c.dependencies(ctx, project, b.ID); !errors.Is(err, ErrMissing) {
 		return err
 	}
 	d.progress.Total += b.Size()
-	v := transfer.Volume{Staging: strings.Join([]string{"dependencies", project, human.ID(b.ID), rand.Text()[:8]}, "-")}
+	v := newVolume(project, human.ID(b.ID))
 	err = c.engine.RunHelper(ctx, engine.Helper{
 		Mode:    extractMode,
 		Volumes: []engine.HelperVolume{{Volume: v, Path: extractDir, Writable: true, Create: true}},
 	}, func(conn *engine.HelperStream) error { return d.extract(conn, b) })
 	if err == nil {
-		err = c.write(file, func(w io.Writer) error {
-			_, err := io.WriteString(w, v.Staging)
-			return err
-		})
+		err = c.writeText(file, v.Staging)
 	}
 	if err != nil {
 		_ = c.engine.RemoveStaging(context.WithoutCancel(ctx), v) // otherwise it expires

@@ -23,6 +23,9 @@ const (
 	// maxSpare is more than the default free space at which a manager or a Docker host counts as full.
 	maxSpare = 2 << 30
 
+	// One package cache has up to maxPackageCache. Together, they take up to a fifth of the disk, or else maxSize.
+	maxPackageCache = 8 << 30
+
 	unusedPartLife   = 7 * 24 * time.Hour
 	unusedVolumeLife = 24 * time.Hour
 )
@@ -44,11 +47,12 @@ func (c *Cache) entries() (list []entry) {
 			if info, err := f.Info(); err == nil {
 				digest, _, _ := strings.Cut(f.Name(), ".")
 				list = append(list, entry{
-					CachedBundle: transfer.CachedBundle{Project: project.Name(), Digest: "sha256:" + digest},
-					file:         filepath.Join(c.dir, project.Name(), f.Name()),
-					suffix:       filepath.Ext(f.Name()),
-					size:         info.Size(),
-					used:         info.ModTime(),
+					CachedBundle: transfer.CachedBundle{Project: project.Name(), Digest: "sha256:" + digest,
+						Packages: filepath.Ext(f.Name()) == packagesSuffix},
+					file:   filepath.Join(c.dir, project.Name(), f.Name()),
+					suffix: filepath.Ext(f.Name()),
+					size:   info.Size(),
+					used:   info.ModTime(),
 				})
 			}
 		}
@@ -110,23 +114,59 @@ func (c *Cache) Sweep(ctx context.Context) (keep []string) {
 	for _, e := range c.entries() {
 		switch age := time.Since(e.used); {
 		case e.suffix == volumeSuffix && age < unusedVolumeLife:
-		case e.suffix == partSuffix && age < unusedPartLife:
+		case (e.suffix == partSuffix || e.Packages) && age < unusedPartLife:
 		default:
 			c.remove(ctx, e)
 		}
-		if e.suffix == volumeSuffix {
-			keep = append(keep, volumeIn(e.file).Staging)
+		if v := e.volume(); v.Staging != "" {
+			keep = append(keep, v.Staging)
 		}
 	}
+	c.evictPackages(ctx)
 	if release, err := c.reserve(0); err == nil {
 		release()
 	}
 	return keep
 }
 
+// evictPackages removes the package caches that are too large, and the least recently used ones beyond the host's
+// limit. It removes all if Docker's disk is almost full.
+func (c *Cache) evictPackages(ctx context.Context) {
+	caches := slices.DeleteFunc(c.entries(), func(e entry) bool { return !e.Packages })
+	if len(caches) == 0 {
+		return
+	}
+	room := int64(maxSize)
+	if spaces, err := c.engine.Spaces(); err == nil {
+		if room = spaces[0].Total / 5; spaces[0].Free < spare(spaces[0].Total) {
+			room = 0
+		}
+	}
+	for _, e := range slices.Backward(caches) {
+		if size, ok := sizeIn(e.file); ok && size <= min(room, maxPackageCache) {
+			room -= size
+		} else {
+			c.remove(ctx, e)
+		}
+	}
+}
+
+// volume returns the volume that an entry stands for, or the zero value.
+func (e *entry) volume() transfer.Volume {
+	if e.Packages {
+		return packagesVolume(e.Project, e.Digest)
+	}
+	return volumeIn(e.file)
+}
+
 // remove deletes an entry, unless it is being loaded or a Docker container mounts it.
 func (c *Cache) remove(ctx context.Context, e entry) {
-	if v := volumeIn(e.file); v.Staging != "" {
+	release, _ := c.tryLock(strings.TrimSuffix(e.file, partialSuffix))
+	if release == nil {
+		return
+	}
+	defer release()
+	if v := e.volume(); v.Staging != "" {
 		if err := c.engine.RemoveStaging(ctx, v); errors.Is(err, engine.ErrInUse) {
 			touch(e.file)
 			return
@@ -137,10 +177,8 @@ func (c *Cache) remove(ctx context.Context, e entry) {
 	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if c.loading[strings.TrimSuffix(e.file, partialSuffix)] == nil {
-		os.Remove(e.file)
-		os.Remove(filepath.Dir(e.file)) // only if it is empty
-	}
+	os.Remove(e.file)
+	os.Remove(filepath.Dir(e.file)) // only if it is empty
 }
 
 func (c *Cache) prune(ctx context.Context, _ *transfer.Task,

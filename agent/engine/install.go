@@ -59,6 +59,8 @@ type Installation struct {
 	Measured func(bytes int64)
 	// Files is called after a success, with a tar archive of spec.DependenciesPath.
 	Files func(io.Reader) error
+	// Builder is nil for a shell command.
+	Builder *Builder
 }
 
 // Install implements transfer.Install. The Docker container and its network are removed before it returns.
@@ -69,13 +71,14 @@ func (e *Engine) Install(ctx context.Context, in Installation) (result transfer.
 	name := installName(project)
 	_, done := e.trackHelper(name, Helper{}, cancel)
 	defer done()
-	defer func() {
+	remove := sync.OnceFunc(func() {
 		e.removeHelper(ctx, name)
 		e.owned.Delete(name)
 		if err := e.pruneNetwork(context.WithoutCancel(ctx), project); err != nil {
 			e.logger.Warn("cannot remove the network of an installation; the next cleanup will retry", "error", err)
 		}
-	}()
+	})
+	defer remove()
 	net, err := e.createInstall(ctx, project, &in)
 	if err == nil {
 		err = e.copyTrustFile(ctx, name, &in.Job)
@@ -83,14 +86,24 @@ func (e *Engine) Install(ctx context.Context, in Installation) (result transfer.
 	if err == nil {
 		err = e.copyLockFile(ctx, name, in.Job.LockFile, in.Lock)
 	}
+	if err == nil && in.Builder != nil {
+		err = e.copyBuilder(ctx, name)
+	}
 	if err == nil {
 		err = in.Protect(ctx, net)
 	}
 	if err == nil {
 		result, err = e.superviseInstall(ctx, name, &in)
 	}
+	if err == nil && result.ExitCode != 0 && in.Builder != nil {
+		result.Failure = e.readFailure(ctx, name)
+	}
 	if err != nil || result != (transfer.InstallResult{}) {
 		return result, err
+	}
+	if in.Builder != nil {
+		go remove() // the deferred call waits for it
+		return result, in.Builder.Succeeded()
 	}
 	files, _, err := e.docker.CopyFromContainer(ctx, name, spec.DependenciesPath)
 	if err != nil {
@@ -115,6 +128,11 @@ func (e *Engine) createInstall(ctx context.Context, project string, in *Installa
 		return ProjectNetwork{}, cmp.Or(err, msg.Error("the image was removed from the Docker host"))
 	}
 	config, host := e.describeInstall(project, &in.Job, &info)
+	if in.Builder != nil {
+		if err := e.prepareBuilder(ctx, in.Builder, config, host); err != nil {
+			return ProjectNetwork{}, err
+		}
+	}
 	e.networks.Lock()
 	defer e.networks.Unlock()
 	// If a request were canceled, Docker could create the object after its removal.
@@ -220,9 +238,16 @@ func (e *Engine) checkInstallDisk(ctx context.Context, name string, in *Installa
 	if slices.ContainsFunc(spaces, func(s Space) bool { return s.Free < min(installReserve, s.Total/20) }) {
 		return errInstallNoSpace
 	}
-	ctx, cancel := context.WithTimeout(ctx, callTimeout)
+	call, cancel := context.WithTimeout(ctx, callTimeout)
 	defer cancel()
-	size, _ := e.LayerSize(ctx, name) // it can fail while files change; the next measurement follows
+	size, _ := e.LayerSize(call, name) // it can fail while files change; the next measurement follows
+	if in.Builder != nil {
+		volumes, err := in.Builder.usage(ctx, spaces, in.Job.MaxDisk-size)
+		if err != nil {
+			return err
+		}
+		size += volumes
+	}
 	if in.Measured(size); size >= in.Job.MaxDisk {
 		return errInstallSize
 	}

@@ -2,6 +2,7 @@ package state
 
 import (
 	"errors"
+	"fmt"
 	"slices"
 	"time"
 
@@ -81,6 +82,9 @@ func (b *Bundle) needs() FeatureLevel {
 	}
 	return 0
 }
+
+// ContentID is how hosts identify dependencies. ID names the input, and a later installation can yield other files.
+func (b *Bundle) ContentID() string { return oci.BlobOf(fmt.Append(nil, b.Parts)).Digest }
 
 // Size is that of the tar stream.
 func (b *Bundle) Size() (size int64) {

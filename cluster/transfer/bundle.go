@@ -23,6 +23,8 @@ const MaxCachedBundles = 5000
 // CachedBundle identifies a part by its digest, or dependencies by their wire.Bundle.ID.
 type CachedBundle struct {
 	Project, Digest string
+	// Packages marks a package cache of builds instead, which is needed while its project exists.
+	Packages bool `cbor:",omitempty"`
 }
 
 // JobName implements Job.

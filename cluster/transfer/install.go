@@ -32,6 +32,13 @@ type Install struct {
 	MaxDisk int64
 }
 
+// BuildEnvironment is an Install that runs the builder of environments instead of the command, with
+// environment.BuildFile as the lock file. Its own name keeps older agents from running the command in a shell.
+//
+// The files are sorted and have one modification time. After their end, the manager responds with the wire.Bundle.ID
+// of the stored copy, under which the host keeps its own.
+type BuildEnvironment struct{ Install }
+
 // The data streams of Install.
 const (
 	// InstallOutput carries the lock file to the agent, and then the command's output to the manager.
@@ -48,7 +55,12 @@ const MaxLockFile = 8 << 20
 type InstallResult struct {
 	ExitCode                        int  `cbor:",omitempty"`
 	OutOfMemory, TimedOut, TooLarge bool `cbor:",omitempty"`
+	// Failure is the content of environment.FailureFile, if the builder has written one.
+	Failure string `cbor:",omitempty"`
 }
 
 // JobName implements Job.
 func (Install) JobName() string { return "dependencies.install" }
+
+// JobName implements Job.
+func (BuildEnvironment) JobName() string { return "environment.build" }

@@ -67,31 +67,42 @@ func sourceOf(content []byte) source {
 
 // put reserves blobs, and writes those that the project does not have.
 func (s *Store) put(ctx context.Context, project string, sources ...source) error {
-	store, err := s.cfg.Content(ctx)
-	if err != nil {
-		return err
-	}
-	reserve := &state.ImageUploadStarted{Project: project, At: time.Now().UTC()}
+	var blobs []oci.Blob
 	for _, one := range sources {
-		reserve.Blobs = append(reserve.Blobs, one.Blob)
+		blobs = append(blobs, one.Blob)
 	}
-	uploads, err := Reserve(ctx, s.cfg.Node, reserve)
+	store, uploads, err := s.reserve(ctx, project, blobs)
 	for i := 0; i < len(uploads) && err == nil; i++ {
-		has := uploads[i].Stored
-		if has {
-			has, err = oci.Has(ctx, store, sources[i].Blob)
-		}
-		if has && sources[i].verify {
-			has = oci.Copy(ctx, io.Discard, store, sources[i].Blob) == nil
-		}
-		if err == nil && !has {
-			content := Pipe(sources[i].write)
-			err = oci.Put(ctx, store, sources[i].Blob, content)
-			content.Close()
-		}
-		err = s.storeError(ctx, err)
+		err = s.write(ctx, store, uploads[i], sources[i])
 	}
 	return err
+}
+
+func (s *Store) reserve(ctx context.Context, project string, blobs []oci.Blob) (blob.Store, []state.BlobUpload, error) {
+	store, err := s.cfg.Content(ctx)
+	if err != nil {
+		return nil, nil, err
+	}
+	uploads, err := Reserve(ctx, s.cfg.Node, &state.ImageUploadStarted{Project: project, Blobs: blobs,
+		At: time.Now().UTC()})
+	return store, uploads, err
+}
+
+// write skips a blob that the project has.
+func (s *Store) write(ctx context.Context, store blob.Store, reserved state.BlobUpload, one source) (err error) {
+	has := reserved.Stored
+	if has {
+		has, err = oci.Has(ctx, store, one.Blob)
+	}
+	if has && one.verify {
+		has = oci.Copy(ctx, io.Discard, store, one.Blob) == nil
+	}
+	if err == nil && !has {
+		content := Pipe(one.write)
+		err = oci.Put(ctx, store, one.Blob, content)
+		content.Close()
+	}
+	return s.storeError(ctx, err)
 }
 
 // Reserve proposes the command, and repeats it while garbage collection blocks one of the blobs.

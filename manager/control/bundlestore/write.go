@@ -3,12 +3,16 @@ package bundlestore
 import (
 	"bufio"
 	"context"
+	"encoding/json"
 	"fmt"
 	"io"
 	"slices"
 	"time"
 
+	"golang.org/x/sync/errgroup"
+
 	"kiosc/cluster/bundle"
+	"kiosc/cluster/environment"
 	"kiosc/cluster/fault"
 	"kiosc/cluster/msg"
 	"kiosc/cluster/oci"
@@ -132,7 +136,7 @@ func (s *Store) putPart(ctx context.Context, b *state.Bundle, spool *Spool, stre
 		return false, err
 	}
 	if b.Parts = append(b.Parts, part); b.Size() > limit {
-		return false, fault.New(fault.Conflict, msg.New("The files exceed the limit of %s.", msg.Bytes(limit)))
+		return false, errTooLarge(limit)
 	}
 	if err := s.checkRoom(b); err != nil {
 		return false, err
@@ -142,12 +146,37 @@ func (s *Store) putPart(ctx context.Context, b *state.Bundle, spool *Spool, stre
 
 // PutBlob writes a blob of the spool, which counts towards the project's quota from then on.
 func (s *Store) PutBlob(ctx context.Context, project string, spool *Spool, b oci.Blob) error {
-	err := s.put(ctx, project, source{b, func(w io.Writer) error {
-		_, err := io.Copy(w, spool.Content(b))
+	return s.putBlobs(ctx, project, spool, b)
+}
+
+func (s *Store) putBlobs(ctx context.Context, project string, spool *Spool, blobs ...oci.Blob) error {
+	store, uploads, err := s.reserve(ctx, project, blobs)
+	if err != nil {
 		return err
-	}, false})
-	if err == nil {
-		_, err = s.cfg.Node.Propose(ctx, &state.ImageBlobStored{Project: project, Blob: b, At: time.Now().UTC()})
 	}
-	return err
+	group, ctx := errgroup.WithContext(ctx)
+	group.SetLimit(batchWriters)
+	for _, u := range uploads {
+		group.Go(func() error {
+			err := s.write(ctx, store, u, source{u.Blob, func(w io.Writer) error {
+				_, err := io.CopyBuffer(w, spool.Content(u.Blob), make([]byte, 256<<10))
+				return err
+			}, false})
+			if err == nil && !u.Stored {
+				_, err = s.cfg.Node.Propose(ctx, &state.ImageBlobStored{Project: project, Blob: u.Blob, At: time.Now().UTC()})
+			}
+			return err
+		})
+	}
+	return group.Wait()
+}
+
+// PutPackages writes the package list of dependencies, and sets it in b. The bundle then needs state.Level7.
+func (s *Store) PutPackages(ctx context.Context, b *state.Bundle, list *environment.Frozen) error {
+	content, err := json.Marshal(list)
+	if err != nil {
+		return fmt.Errorf("encoding the package list: %w", err)
+	}
+	b.Environment.Packages = oci.BlobOf(content)
+	return s.put(ctx, b.Project, sourceOf(content))
 }

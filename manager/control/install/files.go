@@ -11,6 +11,7 @@ import (
 	"strings"
 
 	"kiosc/cluster/bundle"
+	"kiosc/cluster/environment"
 	"kiosc/cluster/msg"
 	"kiosc/cluster/spec"
 )
@@ -20,28 +21,46 @@ const (
 	maxLinkTarget = 4096 // bytes
 	// maxPadding is what may follow the end marker of an archive, in bytes.
 	maxPadding = 1 << 20
+	bufferSize = 256 << 10
 )
 
-// normalize converts Docker's archive of spec.DependenciesPath to the stream of a bundle, which other hosts extract.
+// normalizer converts an archive of spec.DependenciesPath to the stream of a bundle, which other hosts extract.
 // Every user can read its files, none is privileged, and no entry leads through a symbolic link. Links may point
 // anywhere, because they are resolved only in the app's container. A file with a mirror's login in a URL is rejected,
 // because the bundle can be exported.
-func normalize(to io.Writer, from io.Reader, logins []string) (files int, err error) {
-	buffer := bufio.NewWriterSize(to, 256<<10)
-	in, out, links := tar.NewReader(from), tar.NewWriter(buffer), make(symlinks)
-	chunk := make([]byte, 64<<10)
+type normalizer struct {
+	logins []string
+	// boundary is optional, and called between the entries with the name and the size of the next one.
+	boundary func(name string, size int64) error
+
+	files    int
+	packages environment.Lister
+}
+
+func (n *normalizer) buffered(to io.Writer, from io.Reader) error {
+	buffer := bufio.NewWriterSize(to, bufferSize)
+	if err := n.run(buffer, from); err != nil {
+		return err
+	}
+	return buffer.Flush()
+}
+
+func (n *normalizer) run(to io.Writer, from io.Reader) error {
+	from = bufio.NewReaderSize(from, bufferSize)
+	in, out, links := tar.NewReader(from), tar.NewWriter(to), make(symlinks)
+	chunk := make([]byte, bufferSize)
 	root, err := in.Next()
 	if err != nil {
-		return 0, err
+		return err
 	}
 	if root.Typeflag != tar.TypeDir || "/"+path.Clean(root.Name) != spec.DependenciesPath {
-		return 0, msg.Error(msg.New("%s is no longer a directory", spec.DependenciesPath))
+		return msg.Error(msg.New("%s is no longer a directory", spec.DependenciesPath))
 	}
 	for entries := 1; ; entries++ {
 		h, err := in.Next()
 		if errors.Is(err, io.EOF) {
 			_, err = io.Copy(io.Discard, io.LimitReader(from, maxPadding))
-			return files, errors.Join(err, out.Close(), buffer.Flush())
+			return errors.Join(err, out.Close())
 		}
 		if err == nil && (entries > MaxEntries || len(links) > maxLinks) {
 			err = msg.Error(msg.New("the result has more than %d files and folders, or %d links", MaxEntries, maxLinks))
@@ -50,15 +69,32 @@ func normalize(to io.Writer, from io.Reader, logins []string) (files int, err er
 			h, err = links.clean(h)
 		}
 		if err == nil && h != nil {
-			if err = out.WriteHeader(h); err == nil && h.Typeflag == tar.TypeReg {
-				files++
-				_, err = io.CopyBuffer(&loginGuard{to: out, name: h.Name, logins: logins}, in, chunk)
-			}
+			err = n.copy(out, h, in, chunk)
 		}
 		if err != nil {
-			return files, err
+			return err
 		}
 	}
+}
+
+func (n *normalizer) copy(out *tar.Writer, h *tar.Header, content io.Reader, chunk []byte) (err error) {
+	if n.boundary != nil {
+		err = n.boundary(h.Name, h.Size)
+	}
+	if err == nil {
+		err = out.WriteHeader(h)
+	}
+	if err != nil || h.Typeflag != tar.TypeReg {
+		return err
+	}
+	n.files++
+	if content, err = n.packages.Add(h, content); err == nil {
+		_, err = io.CopyBuffer(&loginGuard{to: out, name: h.Name, logins: n.logins}, content, chunk)
+	}
+	if err != nil {
+		return err
+	}
+	return out.Flush()
 }
 
 // loginGuard fails a file that contains a URL with one of the logins.

@@ -2,6 +2,7 @@ package install_test
 
 import (
 	"archive/tar"
+	"cmp"
 	"context"
 	"errors"
 	"io"
@@ -56,9 +57,12 @@ type fixture struct {
 // run is an installation as the agent sees it.
 type run struct {
 	transfer.Install
-	lock   string
-	output io.Writer
-	files  []tar.Header // the content of a regular file is the lock file's
+	lock    string
+	output  io.Writer
+	files   []tar.Header // a regular file has its entry in content, or else the lock file's content
+	content map[string]string
+	// adopted is the manager's response to the files of a build.
+	adopted string
 }
 
 func newFixture(t *testing.T) *fixture { return newFixtureAt(t, state.KnownLevel) }
@@ -83,11 +87,19 @@ func newFixtureAt(t *testing.T, level state.FeatureLevel) *fixture {
 	f.do(&state.FeatureLevelReached{Level: level})
 	f.do(&state.UserCreated{User: state.User{ID: "u1", Name: "ana", Active: true}})
 	f.do(&state.NodeRegistered{Node: state.Node{ID: "n1", Name: "n1", Role: state.AgentNode}})
+	if level >= state.Level7 {
+		f.setHost("n1", "amd64")
+	}
 	for _, id := range []string{"p1", "p2", "p3"} {
 		f.do(&state.ProjectCreated{Project: state.Project{ID: id, Title: id, Type: state.TypeProject}, Owner: "u1"})
 	}
 	f.stop = f.node.RunOperations()
 	return f
+}
+
+// setHost registers a Docker host. One without an architecture has an older agent.
+func (f *fixture) setHost(id, architecture string) {
+	f.do(&state.NodeRegistered{Node: state.Node{ID: id, Name: id, Role: state.AgentNode, Architecture: architecture}})
 }
 
 func (f *fixture) do(c state.Command) {
@@ -105,6 +117,10 @@ type hosts struct{ *fixture }
 func (h hosts) Run(ctx context.Context, _ string, call transfer.Call) error {
 	handlers := make(transfer.Handlers)
 	transfer.Handle(handlers, h.install)
+	transfer.Handle(handlers, func(ctx context.Context, t *transfer.Task,
+		job transfer.BuildEnvironment) (transfer.InstallResult, error) {
+		return h.run(ctx, t, job.Install, true)
+	})
 	agent, manager := net.Pipe()
 	var serving sync.WaitGroup
 	defer serving.Wait()
@@ -112,8 +128,12 @@ func (h hosts) Run(ctx context.Context, _ string, call transfer.Call) error {
 	return call.Run(ctx, manager, nil)
 }
 
-func (h hosts) install(ctx context.Context, t *transfer.Task,
-	job transfer.Install) (r transfer.InstallResult, _ error) {
+func (h hosts) install(ctx context.Context, t *transfer.Task, job transfer.Install) (transfer.InstallResult, error) {
+	return h.run(ctx, t, job, false)
+}
+
+func (h hosts) run(ctx context.Context, t *transfer.Task, job transfer.Install,
+	builds bool) (r transfer.InstallResult, _ error) {
 	open := func(kind byte) (*transfer.Stream, error) {
 		s, err := t.Open(ctx)
 		if err == nil {
@@ -126,9 +146,13 @@ func (h hosts) install(ctx context.Context, t *transfer.Task,
 		return r, err
 	}
 	lock, err := io.ReadAll(output)
-	this := &run{job, string(lock), output, []tar.Header{{Name: "kiosc-deps/lock", Typeflag: tar.TypeReg}}}
+	this := &run{Install: job, lock: string(lock), output: output, content: make(map[string]string)}
 	h.mu.Lock()
-	h.runs = append(h.runs, this)
+	if h.runs = append(h.runs, this); builds {
+		this.addEnvironment(len(h.runs))
+	} else {
+		this.add("lock", this.lock)
+	}
 	h.mu.Unlock()
 	if h.command != nil {
 		r = h.command(ctx, this)
@@ -142,14 +166,26 @@ func (h hosts) install(ctx context.Context, t *transfer.Task,
 	}
 	archive := tar.NewWriter(files)
 	for _, header := range append([]tar.Header{{Name: "kiosc-deps/", Typeflag: tar.TypeDir}}, this.files...) {
+		content := cmp.Or(this.content[header.Name], this.lock)
 		if header.Typeflag == tar.TypeReg {
-			header.Size = int64(len(lock))
+			header.Size = int64(len(content))
 		}
 		err = errors.Join(err, archive.WriteHeader(&header))
-		_, written := archive.Write(lock[:header.Size])
+		_, written := io.WriteString(archive, content[:header.Size])
 		err = errors.Join(err, written)
 	}
-	return r, errors.Join(err, archive.Close())
+	if err = errors.Join(err, archive.Close()); err == nil && builds {
+		var id []byte
+		_ = files.CloseWrite()
+		id, err = io.ReadAll(files)
+		this.adopted = string(id)
+	}
+	return r, err
+}
+
+func (r *run) add(name, content string) {
+	name = "kiosc-deps/" + name
+	r.files, r.content[name] = append(r.files, tar.Header{Name: name, Typeflag: tar.TypeReg, Mode: 0o755}), content
 }
 
 func (f *fixture) count() int {

@@ -1,22 +1,27 @@
-// Package install provides the dependencies of deployed code. On the leader, it runs a revision's install command on a
-// Docker host as an operation, and stores the result as a bundle.
+// Package install provides the dependencies of deployed code. On the leader, it runs a revision's install command, or
+// the builder of its environment, on a Docker host as an operation, and stores the result as a bundle.
 //
 // Invariants:
-//   - A result depends only on the lock file, the command and the image, from which its ID derives. The command gets
-//     no code, variables, secrets or volumes of the app.
+//   - The result of a command depends only on the lock file, the command, the image and the last requested update, from
+//     which its ID derives. That of a build depends on the plan and on the app's previous environment instead.
+//   - An installation gets no code, variables, secrets or volumes of the app.
+//   - A host never gets dependencies that are known to be for another CPU architecture.
 //   - A project runs each installation once, however many instances need it concurrently. A failure is not stored.
 //   - An installation runs only while a start waits for it. A start that finds its dependencies adds no operation.
-//   - A start with the image of its revision gets the dependencies that the revision has recorded.
+//   - A start with the image of its revision gets the dependencies that the revision has recorded. A built
+//     environment does not depend on the image's content.
 //   - Neither the command nor the agent is trusted: the output and the files are limited and validated.
 package install
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"path"
 	"sync"
 	"time"
 
+	"kiosc/cluster/environment"
 	"kiosc/cluster/fault"
 	"kiosc/cluster/limiter"
 	"kiosc/cluster/msg"
@@ -57,6 +62,8 @@ type Installer struct {
 	kind  *operation.Handle[installation, struct{}]
 	slots *limiter.Limiter // by host, and by host and project
 
+	failures failures
+
 	mu      sync.Mutex
 	waiters []*waiter // pending starts and drains, so the state bounds their number
 }
@@ -75,8 +82,18 @@ type request struct {
 	image    state.UsedImage
 	progress func(msg.Text, int)
 
-	id   string // of the bundle
-	lock []byte
+	container state.Container
+	revision  state.Revision
+	host      host
+	level     state.FeatureLevel
+	// builds means that the install command asks for a built environment with the framework.
+	builds    bool
+	framework environment.Framework
+
+	id     string // of the bundle
+	keyed  bool   // id includes the architecture
+	lock   []byte
+	result state.BundleEnvironment // what is known before the installation
 }
 
 // Ensure returns the dependencies of an instance's pending start, and installs them on the node if the project does
@@ -88,38 +105,58 @@ func (i *Installer) Ensure(ctx context.Context, node string, in *state.Instance,
 	}
 	r := &request{in: in, node: node, progress: progress}
 	r.image = state.UsedImage{Name: in.Spec.Image(), ID: image.ID, Digest: image.Digest}
-	var revision state.Revision
-	var container state.Container
-	err = i.cfg.Node.Store().View(func(tx *state.Tx) (err error) {
-		if container, _, err = tx.Container(in.Container); err == nil {
-			revision, _, err = tx.Revision(in.Container, in.Revision)
-		}
-		return err
-	})
-	if err != nil {
+	r.framework, r.builds = environment.ParseCommand(in.Spec.InstallCommand)
+	if err := i.cfg.Node.Store().View(r.read); err != nil {
 		return b, false, err
 	}
-	sameImage := revision.Resolved.ID != "" && revision.Resolved.SameContent(r.image)
-	switch {
-	case revision.Dependencies != "" && container.Version != nil: // after an import, the image can have another ID
-		b, needed, err = i.find(in.Project, revision.Dependencies)
-		if err == nil && !needed {
-			err = fault.New(fault.Conflict, "The dependencies of this version are no longer stored. Import its "+
-				"archive, or publish a new version.")
-		}
-	case revision.Dependencies != "" && sameImage:
-		b, needed, err = i.findComplete(ctx, in.Project, revision.Dependencies)
+	switch b, needed, err = i.recorded(ctx, r); {
+	case err != nil || needed:
+	case r.builds:
+		b, err = i.provideEnvironment(ctx, r)
+		needed = true
+	default:
+		b, needed, err = i.provide(ctx, r)
 	}
-	if err == nil && !needed {
-		b, needed, err = i.provide(ctx, r, imageHash(r.image, revision.Resolved, container.Status.Used))
-	}
-	if err == nil && needed && (b.ID != revision.Dependencies || !sameImage) {
+	if err == nil && needed && (b.ID != r.revision.Dependencies || !r.sameImage()) {
 		_, err = i.cfg.Node.Propose(ctx, &state.DependenciesChosen{
 			Instance:     in.ID,
 			Dependencies: state.StartDependencies{Generation: in.Status.Generation, Image: r.image, Bundle: b.ID},
 		})
 	}
 	return b, needed && err == nil, err
+}
+
+func (r *request) read(tx *state.Tx) error {
+	var errs [3]error
+	r.container, _, errs[0] = tx.Container(r.in.Container)
+	r.revision, _, errs[1] = tx.Revision(r.in.Container, r.in.Revision)
+	r.host, errs[2] = hostOf(tx, r.node)
+	r.level = tx.FeatureLevel()
+	return errors.Join(errs[:]...)
+}
+
+func (r *request) sameImage() bool {
+	return r.revision.Resolved.ID != "" && r.revision.Resolved.SameContent(r.image)
+}
+
+// recorded returns the dependencies that the revision has, if the start can use them. A version must use them.
+func (i *Installer) recorded(ctx context.Context, r *request) (b state.Bundle, ok bool, err error) {
+	switch id := r.revision.Dependencies; {
+	case id == "":
+	case r.container.Version != nil: // after an import, the image can have another ID
+		if b, ok, err = i.find(r.in.Project, id); err == nil && !ok {
+			err = fault.New(fault.Conflict, "The dependencies of this version are no longer stored. Import its "+
+				"archive, or publish a new version.")
+		} else if err == nil && !r.fitsRecorded(&b) {
+			err = fault.New(fault.Conflict, msg.New("The dependencies of this version were not installed for the CPU "+
+				"architecture of the Docker host %s. Publish a new version, or ask an administrator for a host like "+
+				"the one on which it was published.", r.host.name))
+		}
+	case r.builds || r.sameImage():
+		b, ok, err = i.findComplete(ctx, r.in.Project, id)
+		ok = ok && r.fitsRecorded(&b)
+	}
+	return b, ok, err
 }
 
 // imageHash prefers what is recorded for the image, because hosts differ in its ID and may not know its digest.
@@ -132,27 +169,47 @@ func imageHash(image state.UsedImage, recorded ...state.UsedImage) string {
 	return image.Hash()
 }
 
-// provide finds the dependencies by their input, or installs them.
-func (i *Installer) provide(ctx context.Context, r *request, image string) (b state.Bundle, needed bool, err error) {
+func digest(format string, args ...any) string {
+	return oci.BlobOf(fmt.Appendf(nil, format, args...)).Digest
+}
+
+// provide finds the result of a shell command by its input, or installs it.
+func (i *Installer) provide(ctx context.Context, r *request) (b state.Bundle, needed bool, err error) {
 	var exists bool
 	if r.lock, exists, err = i.readLockFile(ctx, r.in); err != nil || !exists && r.in.Spec.NeedsLockFile() {
 		return b, false, err
 	}
-	r.id = oci.BlobOf(fmt.Appendf(nil, "dependencies %q %q %q %s", image, r.in.Spec.InstallCommand, r.lockName(),
-		oci.BlobOf(r.lock).Digest)).Digest
+	r.id = digest("dependencies %q %q %q %s", imageHash(r.image, r.revision.Resolved, r.container.Status.Used),
+		r.in.Spec.InstallCommand, r.lockName(), oci.BlobOf(r.lock).Digest)
+	if updated := r.in.Spec.PackagesUpdated; updated != "" {
+		r.id = digest("%s updated %q", r.id, updated)
+	}
+	b, err = i.obtain(ctx, r)
+	return b, true, err
+}
+
+// obtain returns the bundle with the request's ID or with a successor of it, and installs it if necessary.
+func (i *Installer) obtain(ctx context.Context, r *request) (state.Bundle, error) {
 	for {
-		if b, needed, err = i.findComplete(ctx, r.in.Project, r.id); err != nil || needed {
-			return b, needed, err
-		}
-		if b.ID != "" { // its files are lost, and a published version must not get other ones under its ID
-			r.id = oci.BlobOf([]byte("after " + r.id)).Digest
-			continue
-		}
-		if err := i.await(ctx, r); err != nil {
-			return b, false, err
-		}
-		if b, needed, err = i.find(r.in.Project, r.id); err != nil || needed {
-			return b, needed, err
+		b, complete, err := i.findComplete(ctx, r.in.Project, r.id)
+		switch stored := b.ID != ""; {
+		case err != nil:
+			return b, err
+		case !r.keyed && (stored && !r.host.fits(&b) || !stored && r.host.mixed()):
+			r.keyByArchitecture() // a site with one architecture keeps the IDs of earlier releases
+		case complete:
+			return b, nil
+		case stored: // its files are lost, and a published version must not get other ones under its ID
+			r.id = digest("after %s", r.id)
+		case r.builds && r.host.architecture == "":
+			return b, errCannotBuild(&r.host)
+		default:
+			if err := i.await(ctx, r); err != nil {
+				return b, err
+			}
+			if b, stored, err = i.find(r.in.Project, r.id); err != nil || stored {
+				return b, err
+			}
 		}
 	}
 }
@@ -160,7 +217,10 @@ func (i *Installer) provide(ctx context.Context, r *request, image string) (b st
 func (r *request) installation() installation { return installation{r.in.Project, r.id} }
 
 func (r *request) lockName() string {
-	if r.in.Spec.LockFile == "" {
+	switch {
+	case r.builds:
+		return path.Base(environment.BuildFile)
+	case r.in.Spec.LockFile == "":
 		return "lock"
 	}
 	return path.Base(r.in.Spec.LockFile)

@@ -9,13 +9,13 @@ import (
 	"time"
 
 	"kiosc/cluster/egress"
+	"kiosc/cluster/environment"
 	"kiosc/cluster/fault"
 	"kiosc/cluster/human"
 	"kiosc/cluster/msg"
 	"kiosc/cluster/state"
 	"kiosc/cluster/transfer"
 	"kiosc/cluster/wire"
-	"kiosc/manager/control/bundlestore"
 	"kiosc/manager/control/operation"
 )
 
@@ -47,6 +47,7 @@ func (i *Installer) install(ctx context.Context, op *run, r *request) error {
 	report("Installing dependencies")
 	began := time.Now()
 	var b state.Bundle
+	var notes []environment.Note
 	var result transfer.InstallResult
 	var opened [transfer.InstallFiles + 1]atomic.Bool
 	stream := func(ctx context.Context, s *transfer.Stream) error {
@@ -61,16 +62,21 @@ func (i *Installer) install(ctx context.Context, op *run, r *request) error {
 			return cmp.Or(err, log.read(s))
 		case kind[0] == transfer.InstallFiles && !opened[kind[0]].Swap(true):
 			report("Storing the dependencies")
-			b, err = i.store(ctx, r, s, min(MaxSize, job.MaxDisk), settings.logins())
+			b, notes, err = i.store(ctx, r, s, min(MaxSize, job.MaxDisk), &settings)
 			return err
 		}
 		return errors.New("the agent has opened an unexpected stream")
 	}
-	err = i.cfg.Hosts.Run(ctx, r.node, transfer.Call{Job: job, Result: &result, Stream: stream})
-	switch {
+	call := transfer.Call{Job: job, Result: &result, Stream: stream}
+	if r.builds {
+		call.Job = transfer.BuildEnvironment{Install: job}
+	}
+	switch err = i.cfg.Hosts.Run(ctx, r.node, call); {
+	case r.builds && errors.Is(err, transfer.ErrUnsupported):
+		return errCannotBuild(&r.host)
 	case err != nil:
 	case result != transfer.InstallResult{}:
-		return msg.Error(explain(&job, result), errCommand)
+		return failureOf(r, &job, result, &settings)
 	case b.ID == "":
 		err = errors.New("the agent has sent no files")
 	default:
@@ -78,6 +84,9 @@ func (i *Installer) install(ctx context.Context, op *run, r *request) error {
 	}
 	if err != nil {
 		return msg.Error(msg.New("The dependencies could not be installed: %s", sentence(err)), err)
+	}
+	for _, note := range notes {
+		log.warn(note.Text().String())
 	}
 	log.note("Installed " + human.Bytes(b.Size()) + " of dependencies in " + human.Took(time.Since(began)) + ".")
 	return nil
@@ -143,6 +152,22 @@ func (i *Installer) describe(r *request, s *Settings) (job transfer.Install, err
 	}, err
 }
 
+// failureOf prefers a limit that was reached to the builder's explanation, which is then only a consequence.
+func failureOf(r *request, job *transfer.Install, result transfer.InstallResult, s *Settings) error {
+	if !r.builds || result.TimedOut || result.TooLarge || result.OutOfMemory {
+		return msg.Error(explain(job, result), errCommand)
+	}
+	switch failure, ok := environment.ReadFailure(result.Failure, s.mask()); {
+	case !ok:
+		return msg.Error(msg.New("The environment could not be built: the builder exited with code %d. Check its "+
+			"output in the log, correct the dependency files, and deploy again.", result.ExitCode), errCommand)
+	case failure.Transient():
+		return msg.Error(failure.Text(), errCommand)
+	default:
+		return msg.Error(failure.Text(), errCommand, errRecurs)
+	}
+}
+
 func explain(job *transfer.Install, r transfer.InstallResult) msg.Text {
 	switch {
 	case r.TimedOut:
@@ -156,22 +181,4 @@ func explain(job *transfer.Install, r transfer.InstallResult) msg.Text {
 	}
 	return msg.New("The dependencies could not be installed: the install command exited with code %d. Check its "+
 		"output in the log, correct the lock file, and deploy again.", r.ExitCode)
-}
-
-// store writes the blobs of the bundle.
-func (i *Installer) store(ctx context.Context, r *request, s *transfer.Stream, limit int64,
-	logins []string) (state.Bundle, error) {
-	b := state.Bundle{Project: r.in.Project, ID: r.id, Kind: state.DependenciesBundle, User: r.in.Status.ActionUser}
-	var files int
-	clean := bundlestore.Pipe(func(w io.Writer) (err error) {
-		files, err = normalize(w, s, logins)
-		return err
-	})
-	b, err := i.cfg.Bundles.PutStream(ctx, b, clean, limit)
-	if err != nil {
-		_ = s.SetReadDeadline(time.Unix(1, 0))
-	}
-	clean.Close()
-	b.Files = files
-	return b, err
 }

@@ -14,22 +14,27 @@ import (
 	"kiosc/cluster/transfer"
 )
 
-// readLockFile returns the lock file of an instance's code, if it has one.
-func (i *Installer) readLockFile(ctx context.Context, in *state.Instance) (lock []byte, exists bool, err error) {
-	if in.Spec.LockFile == "" {
-		return nil, false, nil
-	}
-	var code state.Bundle
+// code returns an instance's bundle of code, and its files.
+func (i *Installer) code(ctx context.Context, in *state.Instance) (code state.Bundle, index bundle.Index, err error) {
 	err = i.cfg.Node.Store().View(func(tx *state.Tx) (err error) {
+		var exists bool
 		if code, exists, err = tx.Bundle(in.Project, in.Spec.Bundle); err == nil && !exists {
 			err = fault.New(fault.NotFound, "The app's files are no longer stored. Deploy the folder again.")
 		}
 		return err
 	})
-	if err != nil {
-		return nil, false, err
+	if err == nil {
+		index, err = i.cfg.Bundles.Index(ctx, &code)
 	}
-	index, err := i.cfg.Bundles.Index(ctx, &code)
+	return code, index, err
+}
+
+// readLockFile returns the lock file of an instance's code, if it has one.
+func (i *Installer) readLockFile(ctx context.Context, in *state.Instance) (lock []byte, exists bool, err error) {
+	if in.Spec.LockFile == "" {
+		return nil, false, nil
+	}
+	code, index, err := i.code(ctx, in)
 	file, exists := findLockFile(index, in.Spec.LockFile)
 	if err != nil || !exists {
 		return nil, false, err

@@ -62,7 +62,14 @@ func (l *liveLog) close() {
 	l.done.Wait()
 }
 
-func (l *liveLog) note(text string) { l.add(state.ProcessTask, text) }
+func (l *liveLog) note(text string) { l.add(state.LogEntry{Process: state.ProcessTask, Text: text}) }
+
+// warn skips an empty text.
+func (l *liveLog) warn(text string) {
+	if text != "" {
+		l.add(state.LogEntry{Process: state.ProcessTask, Level: state.Warning, Text: human.Truncate(text, maxLine)})
+	}
+}
 
 func (l *liveLog) read(output io.Reader) error {
 	lines := bufio.NewReaderSize(output, lineBuffer)
@@ -88,18 +95,19 @@ func (l *liveLog) output(line string) {
 		line = human.Truncate(line, maxLine) + " …"
 	}
 	if line != "" {
-		l.add(state.ProcessDocker, line)
+		l.add(state.LogEntry{Process: state.ProcessDocker, Text: strings.Clone(line)})
 	}
 }
 
-func (l *liveLog) add(process state.Process, text string) {
+func (l *liveLog) add(line state.LogEntry) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if len(l.lines) == maxLines {
 		oldest := slices.IndexFunc(l.lines, func(e state.LogEntry) bool { return e.Process == state.ProcessDocker })
 		l.lines, l.dropped = slices.Delete(l.lines, oldest, oldest+1), l.dropped+1
 	}
-	l.lines = append(l.lines, state.LogEntry{Time: time.Now().UTC(), Process: process, Text: strings.Clone(text)})
+	line.Time = time.Now().UTC()
+	l.lines = append(l.lines, line)
 }
 
 // flush loses the lines if it fails, which is no reason to end the installation.

@@ -1,6 +1,7 @@
 package install
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -69,7 +70,7 @@ func (i *Installer) register() {
 
 // await returns once an operation has stored the bundle of a request.
 func (i *Installer) await(ctx context.Context, r *request) error {
-	if err := i.checkNotCanceled(ctx, r); err != nil {
+	if err := cmp.Or(i.checkNotCanceled(ctx, r), i.failures.check(r)); err != nil {
 		return err
 	}
 	w := &waiter{request: r}
@@ -206,5 +207,7 @@ func (i *Installer) runFor(ctx context.Context, op *run, w *waiter) error {
 		}
 	}
 	defer release()
-	return i.install(ctx, op, w.request)
+	err = i.install(ctx, op, w.request)
+	i.failures.note(w.request, err)
+	return err
 }

@@ -82,14 +82,10 @@ func (s *Supplier) resolveBundles(ctx context.Context, in *state.Instance, node 
 	}
 	b, needed, err := s.cfg.Dependencies.Ensure(ctx, node, in, image, progress)
 	if set.exact = exact; needed {
-		set.Dependencies = &wire.Bundle{ID: cacheID(&b), Path: spec.DependenciesPath, Parts: b.Parts}
+		set.Dependencies = &wire.Bundle{ID: b.ContentID(), Path: spec.DependenciesPath, Parts: b.Parts}
 	}
 	return set, err
 }
-
-// cacheID is how hosts identify dependencies. The bundle's own ID names the input, and a later installation can yield
-// other files.
-func cacheID(b *state.Bundle) string { return oci.BlobOf(fmt.Append(nil, b.Parts)).Digest }
 
 // resolveImage brings the image of a start to a node, and returns what selects exactly that one there.
 func (s *Supplier) resolveImage(ctx context.Context, in *state.Instance, node string,

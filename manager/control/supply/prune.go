@@ -17,7 +17,7 @@ const (
 	pruneBundlesTimeout = 2 * time.Minute
 )
 
-// pruneBundles removes deleted bundles from the hosts' caches, until ctx ends.
+// pruneBundles removes deleted bundles, and the package caches of deleted projects, from the hosts until ctx ends.
 func (s *Supplier) pruneBundles(ctx context.Context) {
 	for backoff.Sleep(ctx, pruneBundlesEvery) == nil {
 		for _, n := range s.agents() {
@@ -41,12 +41,16 @@ func (s *Supplier) pruneBundlesOn(ctx context.Context, node string) error {
 	stored, projects := make(map[transfer.CachedBundle]bool), map[string]bool{"": true} // "" would select all
 	err := s.cfg.Store.View(func(tx *state.Tx) (err error) {
 		for _, one := range cached {
+			if one.Packages {
+				p, exists, unreadable := tx.Project(one.Project)
+				stored[one], err = exists && !p.Deleting, errors.Join(err, unreadable)
+			}
 			if projects[one.Project] {
 				continue
 			}
 			projects[one.Project] = true
 			err = errors.Join(err, tx.EachBundle(one.Project, func(b state.Bundle) bool {
-				stored[transfer.CachedBundle{Project: b.Project, Digest: cacheID(&b)}] = true
+				stored[transfer.CachedBundle{Project: b.Project, Digest: b.ContentID()}] = true
 				for _, part := range b.Parts {
 					stored[transfer.CachedBundle{Project: b.Project, Digest: part.Digest}] = true
 				}

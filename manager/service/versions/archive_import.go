@@ -3,6 +3,7 @@ package versions
 import (
 	"cmp"
 	"context"
+	"fmt"
 	"io"
 	"strconv"
 	"time"
@@ -10,7 +11,9 @@ import (
 	"github.com/google/uuid"
 
 	"kiosc/cluster/consensus"
+	"kiosc/cluster/environment"
 	"kiosc/cluster/fault"
+	"kiosc/cluster/human"
 	"kiosc/cluster/msg"
 	"kiosc/cluster/oci"
 	"kiosc/cluster/spec"
@@ -169,6 +172,9 @@ func (im *importer) storeContent(ctx context.Context) (err error) {
 	}
 	if a.Dependencies != nil {
 		c.Dependencies, err = im.storeTree(ctx, state.DependenciesBundle, a.Dependencies)
+		if err == nil {
+			err = im.describeDependencies(ctx, &c.Bundles[len(c.Bundles)-1])
+		}
 	}
 	for i := 0; i < len(a.Volumes) && err == nil; i++ {
 		c.Version.Volumes[i].Bundle, err = im.storeTree(ctx, state.VolumeBundle, a.Volumes[i])
@@ -192,6 +198,24 @@ func (im *importer) storeTree(ctx context.Context, kind state.BundleKind, tree *
 		stream, bundlestore.MaxStream)
 	c.Bundles = append(c.Bundles, b)
 	return b.ID, err
+}
+
+// describeDependencies records the architecture, and the package list that the files themselves contain.
+func (im *importer) describeDependencies(ctx context.Context, b *state.Bundle) error {
+	if level, err := im.store.FeatureLevel(); err != nil || level < state.Level7 {
+		return err
+	}
+	stream := oci.Pipe(im.archive.Dependencies.WriteTar)
+	defer stream.Close()
+	list, ok, err := environment.ListArchive(stream)
+	if err != nil {
+		return fmt.Errorf("listing the imported packages: %w", err)
+	}
+	b.Environment.Architecture = human.Truncate(cmp.Or(list.Architecture, im.archive.Config.Architecture), 20)
+	if list.Architecture = b.Environment.Architecture; !ok {
+		return nil
+	}
+	return im.cfg.Bundles.PutPackages(ctx, b, &list)
 }
 
 func (im *importer) commit(ctx context.Context) error {
