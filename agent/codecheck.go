@@ -19,12 +19,13 @@ const (
 	checkUser = "link:(deployment check)"
 	// disposableLinger keeps a session open until the leader has accepted the instance.
 	disposableLinger = time.Minute
-	// survivalTime is how long an app must keep listening after the session has ended.
-	survivalTime = 300 * time.Millisecond
+	// survivalTime is how long an app gets to notice the end of the session, and survivalPatience to respond again.
+	survivalTime     = 300 * time.Millisecond
+	survivalPatience = 5 * time.Second
 )
 
 // checkCode runs the code of an app that has responded, if its order has asked for that. judged is false if the app
-// has stopped listening instead, so that its exit is the result.
+// has stopped responding instead, so that its exit is the result.
 func (r *readiness) checkCode(ctx context.Context, o *wire.Observed) (result appcheck.Result, judged bool) {
 	began, left := time.Now(), checkUntil-time.Since(o.StartedAt)
 	if o.Check == "" || left <= 0 {
@@ -52,11 +53,14 @@ func (r *readiness) checkCode(ctx context.Context, o *wire.Observed) (result app
 	return result, ctx.Err() == nil && (!result.Session || result.Failed() || r.survives(ctx, o))
 }
 
-// survives reports whether an app still listens a moment after its session has ended.
+// survives reports whether an app still responds, or is busy, a moment after its session has ended.
 func (r *readiness) survives(ctx context.Context, o *wire.Observed) bool {
 	if backoff.Sleep(ctx, survivalTime) != nil {
 		return false
 	}
-	open, _ := r.agent.engine.Accepts(ctx, o.DockerID, o.Port)
-	return open
+	// An open port would not suffice: R accepts connections before it has handled the end of the session.
+	asking, cancel := context.WithTimeout(ctx, survivalPatience)
+	defer cancel()
+	_, err := r.request(asking, o)
+	return ctx.Err() == nil && (err == nil || asking.Err() != nil)
 }
