@@ -3,6 +3,8 @@ package envbuild
 import (
 	"cmp"
 	"context"
+	"errors"
+	"math"
 	"slices"
 	"strings"
 
@@ -60,67 +62,70 @@ func (b *builder) newRSolver(series string) *rSolver {
 }
 
 // chooseR returns the solver for the series of R that needs the fewest source packages. An app keeps its former series.
-func (b *builder) chooseR(ctx context.Context) (*rSolver, error) {
-	candidates, costs := b.rCandidates(ctx)
-	switch {
-	case len(candidates) == 0:
+func (b *builder) chooseR(ctx context.Context) (best *rSolver, _ error) {
+	candidates, distances := b.rCandidates()
+	if len(candidates) == 0 {
 		want := b.rInterpreter()
 		return nil, fail(environment.NoInterpreter, "", strings.TrimSpace("R "+cmp.Or(want.Range, want.Version)))
-	case len(candidates) == 1 || b.formerRSeries() == candidates[0].series:
-		return candidates[0], nil
 	}
-	best := candidates[0]
-	for i, s := range candidates[:min(len(candidates), maxRDistance+1)] {
-		if i > 0 && costs[s] >= costs[best] {
-			break
+	lowest := math.MaxInt
+	for _, series := range candidates {
+		s := b.newRSolver(series)
+		cost := 2 * prohibitive * s.absentCondaPackages(ctx)
+		if len(candidates) == 1 || cost == 0 && series == b.formerRSeries() {
+			return s, nil
 		}
-		// The index does not show whether a binary's dependencies exist.
-		_, absent := s.rootBinaries(ctx)
-		missing, err := s.settle(ctx)
-		if err != nil {
+		if distances[series] > maxRDistance {
+			cost += prohibitive
+		}
+		if _, missing := s.rootBinaries(ctx); cost+missing >= lowest {
+			continue
+		}
+		missing, err := s.settle(ctx) // the index does not show whether a binary's dependencies exist
+		if failed, ok := errors.AsType[*failure](err); ok &&
+			(failed.Kind == environment.Conflict || failed.Kind == environment.MissingPackage) {
 			missing = prohibitive // if this series stays the best, its error recurs
+		} else if err != nil {
+			return nil, err
 		}
-		if costs[s] += missing - absent; costs[s] < costs[best] {
-			best = s
+		if cost+missing < lowest {
+			best, lowest = s, cost+missing
+		}
+		if lowest == 0 {
+			break
 		}
 	}
 	return best, nil
 }
 
-// rCandidates returns a solver for each acceptable series, best first.
-func (b *builder) rCandidates(ctx context.Context) (candidates []*rSolver, costs map[*rSolver]int) {
-	var all []string
+// rCandidates returns the acceptable series by their distance from the former one, or else from the plan's.
+func (b *builder) rCandidates() (candidates []string, distances map[string]int) {
 	for _, version := range b.rVersions() {
-		all = append(all, rSeries(version))
+		candidates = append(candidates, rSeries(version))
 	}
-	all = slices.Compact(all)
-	first := slices.IndexFunc(all, func(s string) bool {
-		return compareRVersions(s, rSeries(b.rInterpreter().Version)) <= 0
-	})
+	candidates = slices.Compact(candidates)
+	wanted := cmp.Or(b.formerRSeries(), rSeries(b.rInterpreter().Version))
+	first := slices.IndexFunc(candidates, func(series string) bool { return compareRVersions(series, wanted) <= 0 })
 	if first < 0 {
-		first = len(all) - 1
+		first = len(candidates) - 1
 	}
-	costs, distances := make(map[*rSolver]int), make(map[*rSolver]int)
-	for i, series := range all {
-		s := b.newRSolver(series)
-		candidates, distances[s] = append(candidates, s), max(i-first, first-i)
-		_, costs[s] = s.rootBinaries(ctx)
-		if b.formerRSeries() == series {
-			costs[s] = -1
-		} else if distances[s] > maxRDistance {
-			costs[s] += prohibitive
-		}
-		required, _ := b.condaSpecs()
-		for _, spec := range required {
-			if name, limit := splitSpec(spec); !mayMatch(forRSeries(b.releases(ctx, name), series), limit) {
-				costs[s] += 2 * prohibitive
-			}
+	distances = make(map[string]int)
+	for i, series := range candidates {
+		distances[series] = max(i-first, first-i)
+	}
+	slices.SortStableFunc(candidates, func(a, b string) int { return distances[a] - distances[b] })
+	return candidates, distances
+}
+
+// absentCondaPackages counts the Conda requirements that have no build for the series.
+func (s *rSolver) absentCondaPackages(ctx context.Context) (count int) {
+	required, _ := s.condaSpecs()
+	for _, spec := range required {
+		if name, limit := splitSpec(spec); !mayMatch(forRSeries(s.releases(ctx, name), s.series), limit) {
+			count++
 		}
 	}
-	slices.SortStableFunc(candidates, func(a, b *rSolver) int {
-		return cmp.Or(costs[a]-costs[b], distances[a]-distances[b])
-	})
-	return candidates, costs
+	return count
 }
 
 // rootBinaries returns the specs of the plan's packages that have a binary, and the number of the others.

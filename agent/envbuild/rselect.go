@@ -12,6 +12,9 @@ import (
 	"kiosc/cluster/environment"
 )
 
+// maxRRounds is far more than real dependencies need. Most rounds do not run the solver.
+const maxRRounds = 100
+
 // rChoice is either the spec of a binary or a source package.
 type rChoice struct {
 	binary string
@@ -75,7 +78,7 @@ func newRSelection(ctx context.Context, solver *rSolver) *rSelection {
 
 // resolve returns the Conda packages to install. They lack those that a source package replaces.
 func (s *rSelection) resolve(ctx context.Context) (solution, error) {
-	for {
+	for range maxRRounds {
 		s.changed = false
 		if err := s.chooseAll(ctx); s.changed {
 			continue
@@ -103,6 +106,7 @@ func (s *rSelection) resolve(ctx context.Context) (solution, error) {
 			}), nil
 		}
 	}
+	return nil, errors.New("selecting R packages: the choice between binaries and sources does not settle")
 }
 
 // chooseAll reports all missing packages at once, because a deployment for each would take long.
@@ -130,7 +134,7 @@ func (s *rSelection) chooseAll(ctx context.Context) error {
 		}
 	}
 	if slices.Sort(missing); len(missing) > 0 {
-		return s.missing(strings.Join(slices.Compact(details), "\n"), slices.Compact(missing)...)
+		return fail(environment.MissingPackage, strings.Join(slices.Compact(details), "\n"), slices.Compact(missing)...)
 	}
 	required, _ := s.condaSpecs()
 	extras := s.extras(func(key string) bool { return s.chosen[key] != rChoice{} })
@@ -258,6 +262,8 @@ func (s *rSelection) keepOrPick(ctx context.Context, want environment.Requiremen
 func (s *rSelection) pick(ctx context.Context, want environment.Requirement) (rChoice, error) {
 	if s.stubs[strings.ToLower(want.Name)] {
 		want.Repository = cmp.Or(want.Repository, bioconductorName)
+	} else if spec := s.declaredBinary(&want); spec != "" {
+		return rChoice{binary: spec}, nil
 	} else if spec := s.binary(ctx, &want); spec != "" {
 		return rChoice{binary: spec}, nil
 	}
@@ -274,6 +280,18 @@ func (s *rSelection) pick(ctx context.Context, want environment.Requirement) (rC
 		s.fetched[rFetchID(&want)] = result
 	}
 	return rChoice{source: result.source}, result.err
+}
+
+// declaredBinary returns the plan's Conda requirement for a package, whose pin no source package may override.
+func (s *rSelection) declaredBinary(want *environment.Requirement) string {
+	required, _ := s.condaSpecs()
+	for _, spec := range required {
+		if key, ok := rKey(specName(spec)); ok && strings.EqualFold(key, want.Name) && want.Version == "" &&
+			s.sites.public(want) {
+			return spec
+		}
+	}
+	return ""
 }
 
 func rFetchID(want *environment.Requirement) string {
