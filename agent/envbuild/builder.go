@@ -90,11 +90,14 @@ func (b *builder) build(ctx context.Context) error {
 	return b.finish()
 }
 
-// bootstrap gets what every build needs.
+// bootstrap gets the tools and the index of conda-forge.
 func (b *builder) bootstrap(ctx context.Context) error {
 	group, ctx := errgroup.WithContext(ctx)
 	group.Go(func() error { return b.fetchTool(ctx, micromamba) })
 	group.Go(func() error { return b.loadForge(ctx) })
+	if len(b.requirements(environment.Python)) > 0 {
+		group.Go(func() error { return b.fetchTool(ctx, uv) })
+	}
 	return group.Wait()
 }
 

@@ -46,7 +46,8 @@ func (b *builder) micromamba(ctx context.Context, pins []string, args ...string)
 	err := writeJSON(file, map[string]any{
 		"pinned_packages":                append([]string{}, pins...),
 		"pkgs_dirs":                      []string{filepath.Join(environment.CacheDir, "conda")},
-		"always_copy":                    true, // finish edits files in place
+		"always_copy":                    true,  // the cache must not change with the environment
+		"mamba_repodata_parsing":         false, // libsolv's parser needs a third less memory
 		"use_lockfiles":                  false,
 		"local_repodata_ttl":             0, // the builder has seen the current index
 		"remote_max_retries":             2,

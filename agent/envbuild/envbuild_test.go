@@ -47,8 +47,9 @@ func TestMayMatch(t *testing.T) {
 func TestChannelsOf(t *testing.T) {
 	t.Setenv(environment.CondaVariable, "https://site:secret@mirror.example/conda")
 	var names []string
-	for _, c := range channelsOf(&environment.Plan{Channels: []string{"defaults", "https://conda.anaconda.org/bioconda/",
-		"lab", "https://repo.anaconda.com/pkgs/main", "https://me:secret@lab.example/channel"}}) {
+	for _, c := range channelsOf(&environment.Plan{Channels: []string{"defaults",
+		"https://conda.anaconda.org/bioconda/", "lab", "https://repo.anaconda.com/pkgs/main",
+		"https://me:secret@lab.example/channel"}}) {
 		names = append(names, c.name)
 		require.NotContains(t, c.relayURL(), "secret")
 	}

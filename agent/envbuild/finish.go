@@ -2,8 +2,6 @@ package envbuild
 
 import (
 	"cmp"
-	"fmt"
-	"io/fs"
 	"os"
 	"path/filepath"
 	"runtime"
@@ -47,7 +45,7 @@ func (b *builder) writeRunFile() error {
 	return writeFile(filepath.Join(prefix, environment.RunFile), []byte(script), 0o755)
 }
 
-// finish records the result.
+// finish records the result. The agent then normalizes the modes and times of all files; see volumefs.Seal.
 func (b *builder) finish() error {
 	f := &b.frozen
 	f.Language, f.Architecture = b.Plan.Language, runtime.GOARCH
@@ -68,29 +66,5 @@ func (b *builder) finish() error {
 	if err := b.checkPrevious(); err != nil {
 		return err
 	}
-	if err := filepath.WalkDir(prefix, normalize); err != nil {
-		return fmt.Errorf("preparing the files for the app: %w", err)
-	}
 	return writeJSON(filepath.Join(prefix, environment.FrozenFile), f)
-}
-
-// normalize makes a file usable by any user and with any modification time.
-func normalize(path string, entry fs.DirEntry, err error) error {
-	if err != nil || path == prefix || entry.Type()&fs.ModeSymlink != 0 {
-		return err
-	}
-	info, err := entry.Info()
-	if err != nil {
-		return err
-	}
-	mode := info.Mode().Perm() | 0o444
-	if mode&0o100 != 0 {
-		mode |= 0o111
-	}
-	if mode != info.Mode().Perm() {
-		if err := os.Chmod(path, mode); err != nil {
-			return err
-		}
-	}
-	return nil
 }

@@ -49,7 +49,7 @@ func (b *builder) prepareNetwork() error {
 	roots.AppendCertsFromPEM(certificates)
 	b.client = &http.Client{Transport: &http.Transport{
 		Proxy:                 http.ProxyFromEnvironment,
-		DialContext:           (&net.Dialer{Timeout: connectTimeout}).DialContext,
+		DialContext:           dial,
 		TLSClientConfig:       &tls.Config{RootCAs: roots},
 		TLSHandshakeTimeout:   connectTimeout,
 		ResponseHeaderTimeout: responseTimeout,
@@ -57,6 +57,24 @@ func (b *builder) prepareNetwork() error {
 	}}
 	b.env = toolEnvironment(os.Environ())
 	return writeFile(certificateFile, certificates, 0o644)
+}
+
+func dial(ctx context.Context, network, address string) (net.Conn, error) {
+	conn, err := (&net.Dialer{Timeout: connectTimeout}).DialContext(ctx, network, address)
+	if err != nil {
+		return nil, err
+	}
+	return patientConn{conn}, nil
+}
+
+// patientConn ends a download that has stalled, but not one that is slow.
+type patientConn struct{ net.Conn }
+
+func (c patientConn) Read(p []byte) (int, error) {
+	if err := c.SetReadDeadline(time.Now().Add(responseTimeout)); err != nil {
+		return 0, err
+	}
+	return c.Conn.Read(p)
 }
 
 // toolEnvironment drops the image's Conda settings, and exempts the relay from the proxy.

@@ -105,7 +105,9 @@ func (p *python) binaryFor(ctx context.Context, r environment.Requirement) strin
 }
 
 func (p *python) hadBinary(name string) bool {
-	return slices.ContainsFunc(p.previous(environment.Conda), func(f environment.Package) bool { return f.Name == name })
+	return slices.ContainsFunc(p.previous(environment.Conda), func(f environment.Package) bool {
+		return f.Name == name
+	})
 }
 
 // installBinaries installs the interpreter, the Conda requirements, and the Python requirements that have a binary.
@@ -249,8 +251,9 @@ func (p *python) omitOverridden(ctx context.Context, s solution) {
 		}
 		found, ok := s.find(p.condaName(ctx, r.Name))
 		_, installed := p.conda.installed.find(found.Name)
-		if ok && !installed && s.needsPython(found.Name) && !p.declaredInConda(found.Name) &&
-			(r.URL+r.Repository != "" || len(r.Hashes) > 0 || r.Version != "" && !sameVersion(r.Version, found.Version)) {
+		differs := r.URL+r.Repository != "" || len(r.Hashes) > 0 ||
+			r.Version != "" && !sameVersion(r.Version, found.Version)
+		if ok && differs && !installed && s.needsPython(found.Name) && !p.declaredInConda(found.Name) {
 			p.conda.replaced = append(p.conda.replaced, pythonName(found.Name))
 		}
 	}

@@ -1,6 +1,7 @@
 package envbuild
 
 import (
+	"bytes"
 	"context"
 	"fmt"
 	"net/url"
@@ -52,9 +53,6 @@ func (p *python) complete(ctx context.Context) error {
 	} else if old || len(run.requirements) == 0 {
 		return nil
 	}
-	if err := p.fetchTool(ctx, uv); err != nil {
-		return err
-	}
 	// Conda has checked the dependencies with its own metadata, which is often corrected.
 	if !needed && p.tryUV(ctx, run, "--no-index", "--no-deps") {
 		return nil
@@ -73,8 +71,8 @@ func (p *python) describe(dists map[string]distribution) (*uvRun, error) {
 	for _, r := range p.requirements {
 		name := pythonName(r.Name)
 		_, known := dists[name]
-		if r.conda != "" && !r.Constraint && !known && (renamed(name) != "" || r.optional()) {
-			run.excluded = append(run.excluded, name) // its binary has the metadata of another name
+		if r.conda != "" && !r.Constraint && !known && p.trustsBinary(r) {
+			run.excluded = append(run.excluded, name)
 			continue
 		}
 		line, err := p.line(r)
@@ -100,6 +98,18 @@ func (p *python) describe(dists map[string]distribution) (*uvRun, error) {
 		}
 	}
 	return run, nil
+}
+
+// trustsBinary decides about a Conda package that has no metadata of the required name, so that uv cannot verify it.
+// With the metadata of another name, it is a different project, unless the two names are known to be equivalent.
+func (p *python) trustsBinary(r *requirement) bool {
+	if r.optional() || renamed(pythonName(r.Name)) != "" {
+		return true
+	}
+	installed, _ := p.conda.installed.find(r.conda)
+	stem := strings.Join([]string{installed.Name, installed.Version, installed.Build}, "-")
+	files, err := os.ReadFile(filepath.Join(prefix, "conda-meta", stem+".json"))
+	return err == nil && !bytes.Contains(files, []byte(".dist-info")) && !bytes.Contains(files, []byte(".egg-info"))
 }
 
 // line returns a requirement for uv, and writes the archive that it refers to.
@@ -266,7 +276,8 @@ func (p *python) uv(ctx context.Context, run *uvRun, more ...string) (*exec.Cmd,
 	}
 	env := append([]string{"UV_INDEX=" + urlsOf(p.ownIndexes("")), "UV_DEFAULT_INDEX=" + p.defaultIndex().url,
 		"PATH=" + strings.Join(append(slices.Clone(run.tools), os.Getenv("PATH")), ":"),
-		"CPATH=" + prefix + "/include", "LIBRARY_PATH=" + prefix + "/lib", "PKG_CONFIG_PATH=" + prefix + "/lib/pkgconfig",
+		"CPATH=" + prefix + "/include", "LIBRARY_PATH=" + prefix + "/lib",
+		"PKG_CONFIG_PATH=" + prefix + "/lib/pkgconfig",
 		"UV_NO_WRAP=1", "UV_HTTP_RETRIES=1", "UV_HTTP_TIMEOUT=120", "UV_PYTHON_DOWNLOADS=never"}, run.env...)
 	return p.activated(ctx, env, args...), nil
 }

@@ -9,6 +9,7 @@ import (
 	"crypto/sha256"
 	"encoding/json"
 	"fmt"
+	"io"
 	"net/http"
 	"os"
 	"os/exec"
@@ -20,13 +21,14 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"kiosc/agent/helper"
+	"kiosc/agent/volumefs"
 	"kiosc/cluster/environment"
 	"kiosc/cluster/spec"
 	"kiosc/deploy/testbed"
 	"kiosc/deploy/testbed/mirror"
 )
 
-// buildBench runs the builder without a site. conda-forge, micromamba and uv are real; the other packages are the test's.
+// buildBench runs the builder without a site. conda-forge, micromamba and uv are real; the test defines the rest.
 type buildBench struct {
 	*mirror.Server
 	t     *testing.T
@@ -91,6 +93,7 @@ func (b *buildBench) build(build environment.Build) benchResult {
 	b.t.Helper()
 	r, err := b.try(build)
 	require.NoError(b.t, err, r.output)
+	require.NoError(b.t, volumefs.Seal(io.Discard, r.deps, "deps"))
 	return r
 }
 
@@ -128,13 +131,13 @@ func (r benchResult) has(name string) (list []string) {
 func (b *buildBench) addWheel(name, version string, needs ...string) []byte {
 	b.AddWheel(mirror.Package{Name: name, Version: version, Needs: needs,
 		Files: map[string]string{name + ".py": "version = '" + version + "'"}})
-	response, err := b.Client().Get(fmt.Sprintf("%s%s/%[3]s/%[3]s-%s-py3-none-any.whl", b.URL, mirror.PythonIndex, name, version))
+	response, err := b.Client().Get(b.url + mirror.PythonIndex + "/" + name + "/" + name + "-" + version +
+		"-py3-none-any.whl")
 	require.NoError(b.t, err)
 	defer response.Body.Close()
-	var content bytes.Buffer
-	_, err = content.ReadFrom(response.Body)
+	content, err := io.ReadAll(response.Body)
 	require.NoError(b.t, err)
-	return content.Bytes()
+	return content
 }
 
 // sourceProject needs no build dependency from an index. Its backend compiles source to a library that needs OpenMP.
@@ -179,8 +182,9 @@ func (b *buildBench) addGit(name string) string {
 	for file, content := range sourceProject(name, "") {
 		require.NoError(b.t, os.WriteFile(filepath.Join(dir, file), []byte(content), 0o644))
 	}
-	cmd := exec.Command("sh", "-c", "git init -q -b main && git add . && git -c user.name=T -c user.email=t@example.org "+
-		"commit -qm first && git update-server-info && git rev-parse HEAD")
+	cmd := exec.Command("sh", "-c", "git init -q -b main && git add . && "+
+		"git -c user.name=T -c user.email=t@example.org commit -qm first && "+
+		"git update-server-info && git rev-parse HEAD")
 	cmd.Dir = dir
 	commit, err := cmd.Output()
 	require.NoError(b.t, err)
@@ -208,8 +212,9 @@ func TestSoakBuilder_KeepsVersions(t *testing.T) {
 	require.Subset(t, second.frozen.Packages, first.frozen.Packages)
 	differences, _ := exec.Command("diff", "-rq", "--no-dereference", first.deps, second.deps).CombinedOutput()
 	for line := range strings.Lines(string(differences)) {
-		require.Regexp(t, `six|packages\.json|Only in `+second.deps, line, string(differences))
+		require.Regexp(t, `six|packages\.json|Only in `+second.deps, line)
 	}
+	require.NotContains(t, second.run("python", "-v", "-c", "import flask, six"), "bytecode is stale")
 
 	next.Plan.Requirements[0].Range = ">=3.1"
 	b.fails(next, environment.CannotKeep, "flask 3.0.3 → 3.1", "--update-packages")
@@ -220,8 +225,7 @@ func TestSoakBuilder_AllSources(t *testing.T) {
 	m := mirror.New(t, mirror.Listen(t))
 	open := m.Config.Handler
 	m.Config.Handler = http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		if _, given, _ := r.BasicAuth(); given != password && !strings.Contains(r.URL.Path, ".git") &&
-			!strings.HasPrefix(r.UserAgent(), "Go-http-client") {
+		if _, given, _ := r.BasicAuth(); given != password && !strings.Contains(r.URL.Path, ".git") {
 			http.Error(w, "log in", http.StatusUnauthorized)
 			return
 		}
@@ -230,7 +234,8 @@ func TestSoakBuilder_AllSources(t *testing.T) {
 	m.Start()
 	b := &buildBench{Server: m, t: t, cache: t.TempDir(), url: strings.Replace(m.URL, "//", "//site:"+password+"@", 1)}
 	b.AddConda("bioconda", mirror.Package{Name: "labtool", Version: "2.0",
-		Files: map[string]string{"bin/labtool": "#!/bin/sh\necho $LAB\n", "etc/conda/activate.d/lab.sh": "export LAB=on\n"}})
+		Files: map[string]string{"bin/labtool": "#!/bin/sh\necho $LAB\n",
+			"etc/conda/activate.d/lab.sh": "export LAB=on\n"}})
 	b.addWheel("labbase", "1.0")
 	hash := fmt.Sprintf("sha256:%x", sha256.Sum256(b.addWheel("labgreet", "1.0", "labbase", "six")))
 	b.addWheel("labgreet", "2.0")
@@ -253,13 +258,15 @@ func TestSoakBuilder_AllSources(t *testing.T) {
 	build.Plan.ImportPaths = []string{".", "my src"}
 	r := b.build(build)
 
-	require.Equal(t, "on 1.0 3.0 1.0 7.0 1.9.77 /usr:/usr/my src", r.run("sh", "-c", `touch ~/file && echo $(labtool) \
-		$(python -c "for m in 'labgreet labfile labgit tree blinker'.split(): print(__import__(m).version)") $PYTHONPATH`))
+	versions := `python -c "for m in 'labgreet labfile labgit tree blinker'.split(): print(__import__(m).version)"`
+	require.Equal(t, "on 1.0 3.0 1.0 7.0 1.9.77 /usr:/usr/my src",
+		r.run("sh", "-c", "touch ~/file && echo $(labtool) $("+versions+") $PYTHONPATH"))
 	require.Equal(t, []string{"2.0", "bioconda"}, r.has("labtool"))
 	require.Equal(t, []string{"1.9.77", "PyPI"}, r.has("blinker"))
 	require.Equal(t, []string{"1.0", git + " commit " + commit}, r.has("labgit"))
 	require.Contains(t, r.has("six"), "conda-forge")
-	require.Equal(t, []environment.Note{{Kind: environment.SkippedPackage, Subjects: []string{"labguess"}}}, r.frozen.Notes)
+	require.Equal(t, []environment.Note{{Kind: environment.SkippedPackage, Subjects: []string{"labguess"}}},
+		r.frozen.Notes)
 	require.NotContains(t, b.Requests(), mirror.PythonIndex+"/labguess/")
 	leaks, _ := exec.Command("grep", "-rl", password, r.deps, b.cache).CombinedOutput()
 	require.Empty(t, string(leaks))
@@ -305,7 +312,8 @@ func TestSoakBuilder_PackageFailures(t *testing.T) {
 	b.fails(pythonBuild(conda("labnone", "")), environment.MissingPackage, "labnone")
 	b.fails(pythonBuild(conda("flask", "2.0.3"), conda("werkzeug", "1.0.1")), environment.Conflict, "flask", "werkzeug")
 	b.fails(pythonBuild(pin("labbase", "3.0")), environment.MissingPackage, "labbase==3.0")
-	b.fails(pythonBuild(pin("labbase", "1.0"), pin("labgreet", "1.0")), environment.Conflict, "labbase==1.0, labgreet==1.0")
+	b.fails(pythonBuild(pin("labbase", "1.0"), pin("labgreet", "1.0")), environment.Conflict,
+		"labbase==1.0, labgreet==1.0")
 	b.fails(pythonBuild(pin("labbase", "1.0", "sha256:"+strings.Repeat("0", 64))), environment.HashMismatch, "labbase")
 	b.env = []string{environment.PythonIndexVariable + "=http://127.0.0.1:9/simple"}
 	b.fails(pythonBuild(pin("labbase", "1.0")), environment.Unreachable, "127.0.0.1:9", environment.PythonIndexSetting)
