@@ -48,7 +48,7 @@ func Seal(w io.Writer, dir, top string) error {
 
 func (s *sealer) visit(n *node, earlier string) (err error) {
 	if n.kind() == unix.S_IFIFO || n.kind() == unix.S_IFSOCK {
-		return n.remove(s.walker.progress)
+		return errors.Join(n.remove(s.walker.progress), retime(n.dir))
 	}
 	h := &tar.Header{Format: tar.FormatPAX, Typeflag: tarTypes[n.kind()], Name: s.top + string(s.walker.path[1:]),
 		Mode: 0o644, ModTime: SealedTime}
@@ -75,6 +75,12 @@ func (s *sealer) visit(n *node, earlier string) (err error) {
 		return s.writeFile(n, h)
 	}
 	return interrupted(s.out.WriteHeader(h))
+}
+
+// retime restores the time of a directory whose content has changed.
+func retime(dir int) error {
+	at := unix.NsecToTimespec(SealedTime.UnixNano())
+	return unix.UtimesNanoAt(dir, ".", []unix.Timespec{at, at}, 0)
 }
 
 func (s *sealer) writeFile(n *node, h *tar.Header) error {

@@ -60,7 +60,7 @@ type BundleEnvironment struct {
 	// Only an environment that this site has built has the following digests. Plan is that of the plan and the image's
 	// name, and Declared that of the plan without the packages that only the code names.
 	Plan, Declared string `cbor:",omitempty"`
-	// Lineage identifies the choice of versions: the plan, and the environment that it has followed. The builds for
+	// Lineage identifies the choice of versions: the plan, and the package list that it has followed. The builds for
 	// different architectures share it.
 	Lineage string `cbor:",omitempty"`
 }
@@ -230,6 +230,23 @@ func (c *Container) copyCode(tx *Tx, to string) error {
 		}
 	}
 	return err
+}
+
+// copyEnvironment gives another project a built environment, and returns its ID there. That is empty for any other
+// bundle. The ID changes, because the project may have other versions for the same plan.
+func (tx *Tx) copyEnvironment(from, to, id string) (string, error) {
+	b, _, err := tx.Bundle(from, id)
+	if err != nil || b.Environment.Plan == "" {
+		return "", err
+	}
+	b.Project, b.ID = to, oci.BlobOf([]byte(b.Environment.Plan+b.ContentID())).Digest
+	if b.Environment.Lineage = b.ID; tx.raw(bucketBundles, key(to, b.ID)) != nil {
+		return b.ID, nil
+	}
+	if err := tx.CheckBundleRoom(to, b.ID, b.Blobs()); err != nil {
+		return "", err
+	}
+	return b.ID, b.save(tx)
 }
 
 // BundlesExpired removes a project's bundles that nothing refers to.

@@ -49,7 +49,10 @@ func (c *ContainerMoved) apply(tx *Tx) (any, error) {
 			"The container still has instances. Stop it, wait until they are removed, and try again.")
 	}
 	cont.Project, cont.Template = c.To, ""
-	if err := errors.Join(cont.forgetImages(tx), cont.scaler().enter(tx)); err != nil {
+	if err := cont.forgetImages(tx, c.From); err != nil {
+		return nil, err
+	}
+	if err := cont.scaler().enter(tx); err != nil {
 		return nil, err
 	}
 	line := LogEntry{Time: c.Time, Level: Info, User: c.User, Process: ProcessObject, Text: "Moved to another project"}
@@ -101,12 +104,16 @@ func (c *Container) checkMove(tx *Tx, to string) error {
 }
 
 // forgetImages drops all image digests, through which another project could run and archive a private image.
-func (c *Container) forgetImages(tx *Tx) error {
+// Of the dependencies, only built environments remain, because they are not tied to an image.
+func (c *Container) forgetImages(tx *Tx, from string) error {
 	c.Status.Used, c.Status.Pinned = UsedImage{}, UsedImage{}
 	revisions, err := tx.RevisionsOf(c)
-	for _, r := range revisions {
-		r.Resolved, r.Dependencies = UsedImage{}, ""
-		err = errors.Join(err, r.save(tx, c.ID))
+	for i := 0; i < len(revisions) && err == nil; i++ {
+		r := &revisions[i]
+		r.Resolved = UsedImage{}
+		if r.Dependencies, err = tx.copyEnvironment(from, c.Project, r.Dependencies); err == nil {
+			err = r.save(tx, c.ID)
+		}
 	}
 	return err
 }

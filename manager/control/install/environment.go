@@ -38,7 +38,7 @@ func (i *Installer) provideEnvironment(ctx context.Context, r *request) (b state
 		}
 		r.result.Lineage = was.Lineage
 	default:
-		r.result.Lineage = digest("%s after %s", r.result.Plan, was.Lineage)
+		r.result.Lineage = digest("%s after %s", r.result.Plan, was.Packages.Digest)
 	}
 	if r.lock, err = i.describeBuild(ctx, r, plan, &previous); err != nil {
 		return b, err

@@ -101,6 +101,23 @@ func TestEnvironment_KeepsItsVersions(t *testing.T) {
 	require.Equal(t, "1", f.kept(), "a rollback is the latest good revision")
 }
 
+func TestEnvironment_MovesWithItsApp(t *testing.T) {
+	f := newBuildFixture(t)
+	f.create("p1", "a", "six", built)
+	f.create("p2", "other", "six", built)
+	f.start("a", image)
+	f.start("other", image)
+	f.do(&state.ActionRequested{Container: "a", Action: state.Stop, Time: time.Now()})
+	f.do(&state.ContainerReported{Container: "a", Node: "n1", Generation: 2, Seq: 2, Done: true, State: state.Exited,
+		Time: time.Now()})
+	f.do(&state.ContainerMoved{Container: "a", From: "p1", To: "p2", Time: time.Now(),
+		Arrival: state.Event{ID: "moved", Project: "p2", Time: time.Now()}})
+	f.do(&state.ActionRequested{Container: "a", Action: state.Start, Time: time.Now()})
+	b, _, err := f.ensure("a")
+	require.NoError(t, err)
+	require.Equal(t, []any{"p2", "1", 2}, []any{b.Project, f.frozen(b).Packages[0].Version, f.count()})
+}
+
 func TestEnvironment_NewImportKeepsAll(t *testing.T) {
 	f := newBuildFixture(t)
 	code := func(text string) func(*spec.Spec) {

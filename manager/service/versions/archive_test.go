@@ -12,6 +12,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"kiosc/cluster/environment"
 	"kiosc/cluster/fault"
 	"kiosc/cluster/oci"
 	"kiosc/cluster/oci/ocitest"
@@ -161,6 +162,26 @@ func TestExport_ImportsIdenticallyOnAnotherSite(t *testing.T) {
 		require.NoError(t, err)
 		require.Len(t, events, 1, name)
 	}
+}
+
+func TestImport_ListsTheEnvironment(t *testing.T) {
+	t.Parallel()
+	s := newArchiveSite(t, service.Settings{})
+	const list = `{"language":"r","version":"4.4.1","architecture":"arm64",` +
+		`"packages":[{"ecosystem":"conda","name":"r-base","version":"4.4.1","source":"conda-forge"}]}`
+	v := s.mustLoad(archivetest.Archive(t, func(c *content, s *spec.Spec) {
+		run := archivetest.File(environment.RunFile, "#!/bin/sh")
+		run.Mode, s.InstallCommand, s.PackagesUpdated = 0o755, environment.Command+" r:shiny", "now"
+		c.Dependencies = archivetest.Source(archivetest.Tar(t, archivetest.Dir("kiosc/", 0),
+			archivetest.File(environment.FrozenFile, list), run))
+	}), versions.ImportInput{})
+	require.Empty(t, v.Container.Spec.PackagesUpdated, "earlier releases would reject the archive")
+	s.View(func(tx *state.Tx) error {
+		r, _, _ := tx.Revision(v.ID, v.Container.Revision)
+		b, _, err := tx.Bundle(s.Project, r.Dependencies)
+		require.Equal(t, state.BundleEnvironment{Architecture: "arm64", Packages: oci.BlobOf([]byte(list))}, b.Environment)
+		return err
+	})
 }
 
 func TestExport_OmitsAVariableThatHasSinceBecomeSecret(t *testing.T) {
