@@ -102,7 +102,7 @@ func planRows(plan *deploy.Result, titles map[string]string) (rows []planRow) {
 		Value:  summary.Interpreter(d.Language, d.Version),
 		Source: summary.Origin(d.VersionSource),
 	})
-	for _, group := range summary.Groups(d.Packages, d.Sources...) {
+	for _, group := range d.Groups() {
 		rows = append(rows, planRow{Label: "Packages", Packages: group.Packages, Source: summary.Origin(group.Source)})
 	}
 	return rows

@@ -168,13 +168,12 @@ func interpreterOf(d *client.Dependencies) string {
 	return summary.Interpreter(environment.Ecosystem(d.Language), d.Version)
 }
 
-// groupsOf includes the files that name no package, so that each used file is shown.
 func groupsOf(d *client.Dependencies) []summary.Group {
-	var packages []summary.Package
+	all := summary.Dependencies{Sources: d.Sources, VersionSource: d.VersionSource}
 	for _, p := range d.Packages {
-		packages = append(packages, summary.Package(p))
+		all.Packages = append(all.Packages, summary.Package(p))
 	}
-	return summary.Groups(packages, d.Sources...)
+	return all.Groups()
 }
 
 // wrapList joins items with commas, and breaks lines only between them.

@@ -37,9 +37,13 @@ func (out *Summary) compare(index bundle.Index, read Reader, s *Settings) {
 	lock := s.lockFile(index)
 	if lock == "" {
 		d.Packages = packagesOf(&plan, environment.FromRuntime)
-		if used := Groups(packagesOf(&plan, environment.FromCode)); len(used) > 0 && s.StockImage {
+		var used []string
+		for _, p := range packagesOf(&plan, environment.FromCode) {
+			used = append(used, p.Name)
+		}
+		if len(used) > 0 && s.StockImage {
 			out.Warnings = append(out.Warnings, msg.New("The code uses %s, but the folder has no %s. If the image "+
-				"lacks one of these packages, the app fails.", shortList(used[0].Packages), s.LockFile))
+				"lacks one of these packages, the app fails.", shortList(used), s.LockFile))
 		}
 		return
 	}
@@ -80,7 +84,10 @@ func (s *Settings) ignored(index bundle.Index) []msg.Text {
 	if len(s.Framework) == 0 && strings.TrimSpace(s.InstallCommand) == "" {
 		return nil // a static site, or an image that has everything
 	}
-	switch unused := shortList(derive.Unused(index, s.lockFile(index))); {
+	onlyVersion := func(file string) bool { // mismatch reports these
+		return slices.Contains([]string{".python-version", "runtime.txt"}, path.Base(file))
+	}
+	switch unused := shortList(slices.DeleteFunc(derive.Unused(index, s.lockFile(index)), onlyVersion)); {
 	case unused == "":
 		return nil
 	case s.LockFile == "" || strings.TrimSpace(s.InstallCommand) == "":

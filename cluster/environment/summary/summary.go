@@ -129,15 +129,15 @@ type Group struct {
 	Packages []string
 }
 
-// Groups sorts packages by source: files, then the code, then the runtime. Each of the files gets a group, even an
-// empty one.
-func Groups(packages []Package, files ...string) (groups []Group) {
-	for _, file := range files {
-		if file != environment.FromCode {
+// Groups sorts the packages by source: files, then the code, then the runtime. A file that decides neither a package
+// nor the interpreter gets an empty group, so that each used file is shown.
+func (d *Dependencies) Groups() (groups []Group) {
+	for _, file := range d.Sources {
+		if file != environment.FromCode && file != d.VersionSource {
 			groups = append(groups, Group{Source: file})
 		}
 	}
-	for _, p := range packages {
+	for _, p := range d.Packages {
 		at := slices.IndexFunc(groups, func(g Group) bool { return g.Source == p.Source })
 		if at < 0 {
 			at, groups = len(groups), append(groups, Group{Source: p.Source})
