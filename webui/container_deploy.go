@@ -142,7 +142,8 @@ func (ui *UI) deployForm(v *request, project string, value func(string) string, 
 	for _, r := range all {
 		titles[r.Name] = r.Title
 	}
-	if p.Plan, p.Candidates = planRows(plan, titles), candidateRows(problem, titles); len(p.Candidates) > 0 {
+	p.Plan, p.Candidates = planRows(plan, titles), candidateRows(problem, titles)
+	if p.Undecided = problem != nil; p.Undecided {
 		p.Submit = "Continue"
 	}
 	p.Fields = append(p.Fields, runtimeField(all, value("runtime"), plan, problem))

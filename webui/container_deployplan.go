@@ -18,6 +18,8 @@ type deployPage struct {
 	// Plan is empty if the deployment is invalid.
 	Plan            []planRow
 	Warnings, Notes []msg.Text
+	// Undecided means that the form leads to the plan, and deploys nothing yet.
+	Undecided bool
 	// Question says why the user must choose one of Candidates.
 	Question   msg.Text
 	Candidates []candidateRow
