@@ -161,6 +161,7 @@ var samples = []Sample{
 	{routes: `POST /containers/(api/versions/)?import/`, fields: "name={unique}"},
 	{routes: `GET /containers/versions/`, fields: "?published="},
 	{routes: `/containers/publish/`, needs: "{publishable}", fields: "?revision="},
+	{routes: `GET /containers/(api/)?packages/`, fields: "?revision=1"},
 	{routes: `POST /containers/publish/`, Level: 6},
 	{routes: ` /v/|/containers/(withdraw|private|(api/)?public)/`, fields: ":container={version}",
 		Level: 6, FollowUp: true},
