@@ -3,6 +3,9 @@ package manager
 import (
 	"context"
 
+	"kiosc/cluster/egress"
+	"kiosc/cluster/environment"
+	"kiosc/cluster/msg"
 	"kiosc/manager/control/install"
 )
 
@@ -25,4 +28,9 @@ func (m *Manager) newInstaller() *install.Installer {
 			return s
 		},
 	})
+}
+
+// cannotBuild applies the settings that hold now.
+func (m *Manager) cannotBuild(language environment.Ecosystem, policy egress.Policy) msg.Text {
+	return m.now().Install.CannotBuild(language, policy)
 }

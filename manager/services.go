@@ -3,7 +3,6 @@ package manager
 import (
 	"kiosc/cluster/msg"
 	"kiosc/manager/control/dispatch"
-	"kiosc/manager/control/install"
 	"kiosc/manager/external/ldap"
 	"kiosc/manager/external/oidc"
 	"kiosc/manager/external/screenshot"
@@ -37,7 +36,7 @@ func (m *Manager) newServices() *service.Services {
 		ImageStore:   m.content.Await,
 		Bundles:      m.bundles,
 		ImageArchive: m.archive,
-		Install:      func() install.Settings { return m.now().Install },
+		CannotBuild:  m.cannotBuild,
 		Hosts:        m.hub,
 		Transfers:    m.hub,
 		Reachable:    m.hub.Reachable,

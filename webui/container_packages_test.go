@@ -13,7 +13,7 @@ import (
 
 func newBuildingSite(t *testing.T) *testSite {
 	return newSiteWith(t, service.Config{
-		Install: func() install.Settings { return install.Settings{Conda: install.CondaAuto} },
+		CannotBuild: (&install.Settings{Conda: install.CondaAuto}).CannotBuild,
 	})
 }
 

@@ -20,7 +20,6 @@ import (
 	"kiosc/cluster/transfer"
 	"kiosc/manager/auth"
 	"kiosc/manager/control/bundlestore"
-	"kiosc/manager/control/install"
 	"kiosc/manager/control/operation"
 	"kiosc/manager/external/oidc"
 	"kiosc/manager/node/health"
@@ -104,8 +103,7 @@ type Config struct {
 	Snapshots    volumes.Snapshots
 	Moved        func(state.Access)
 	Reads        timeline.Reads
-	// Install is that of deploy.Config.
-	Install func() install.Settings
+	CannotBuild  deploy.NetworkCheck // optional
 	// Screenshot is that of apps.Config.
 	Screenshot func(ctx context.Context, of apps.ScreenshotTarget) ([]byte, error)
 
@@ -257,12 +255,12 @@ func New(cfg Config) *Services {
 	})
 	s.Bundles = bundles.New(bundles.Config{Node: cfg.Node, Timeline: s.Timeline, Store: cfg.Bundles})
 	s.Deploy = deploy.New(deploy.Config{
-		Node:      cfg.Node,
-		Apps:      s.Apps,
-		Templates: s.Templates,
-		Bundles:   s.Bundles,
-		Store:     cfg.Bundles,
-		Install:   cfg.Install,
+		Node:        cfg.Node,
+		Apps:        s.Apps,
+		Templates:   s.Templates,
+		Bundles:     s.Bundles,
+		Store:       cfg.Bundles,
+		CannotBuild: cfg.CannotBuild,
 	})
 	s.Data = data.New(data.Config{Node: cfg.Node, Timeline: s.Timeline})
 	s.Volumes = volumes.New(volumes.Config{

@@ -22,7 +22,6 @@ import (
 	"kiosc/cluster/state"
 	"kiosc/manager/auth"
 	"kiosc/manager/control/bundlestore"
-	"kiosc/manager/control/install"
 	"kiosc/manager/service/apps"
 	"kiosc/manager/service/bundles"
 	"kiosc/manager/service/templates"
@@ -35,8 +34,8 @@ type Config struct {
 	Templates *templates.Service
 	Bundles   *bundles.Service
 	Store     *bundlestore.Store
-	// Install returns the settings that apply now. Without it, the site builds no environments.
-	Install func() install.Settings
+	// Without CannotBuild, the site builds no environments.
+	CannotBuild NetworkCheck
 }
 
 // Service is safe for concurrent use.

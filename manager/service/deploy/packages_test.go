@@ -95,7 +95,7 @@ func TestVariant_Obstacles(t *testing.T) {
 func TestVariant_BelowLevel7(t *testing.T) {
 	t.Parallel()
 	s := site{managertest.New(t, service.Config{
-		Install: func() install.Settings { return install.Settings{Conda: install.CondaAuto} },
+		CannotBuild: (&install.Settings{Conda: install.CondaAuto}).CannotBuild,
 	})}
 	s.Level = state.ReleaseA3110a68
 	s.Fill()

@@ -7,11 +7,11 @@ import (
 	"slices"
 	"strings"
 
+	"kiosc/cluster/egress"
 	"kiosc/cluster/environment"
 	"kiosc/cluster/msg"
 	"kiosc/cluster/spec"
 	"kiosc/cluster/state"
-	"kiosc/manager/control/install"
 	"kiosc/manager/service/apps"
 )
 
@@ -134,17 +134,19 @@ func (s *Service) chooseVariant(p *plan, to *spec.Spec, v *variants) (err error)
 	return nil
 }
 
+// NetworkCheck returns why the site's mirrors and an egress policy allow no build, with the remedy, or "".
+type NetworkCheck func(language environment.Ecosystem, policy egress.Policy) msg.Text
+
 // obstacle returns why the site cannot build a project's environments, with the remedy, or "".
 func (s *Service) obstacle(project string, v *variants) (reason msg.Text, err error) {
-	var settings install.Settings
-	if s.cfg.Install != nil {
-		settings = s.cfg.Install()
+	if s.cfg.CannotBuild == nil {
+		return "This site does not use Conda. An administrator can turn it on with KIOSC_CONDA_URL.", nil
 	}
 	err = s.store.View(func(tx *state.Tx) error {
 		policy, err := tx.EgressOf(project)
 		for _, word := range v.framework {
 			ecosystem, _, _ := strings.Cut(word, ":")
-			reason = cmp.Or(reason, settings.CannotBuild(environment.Ecosystem(ecosystem), policy))
+			reason = cmp.Or(reason, s.cfg.CannotBuild(environment.Ecosystem(ecosystem), policy))
 		}
 		allowed, unreadable := tx.ImageAllowed(v.built.Image())
 		upgraded, unknown := tx.HostsBuildEnvironments()

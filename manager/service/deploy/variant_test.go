@@ -26,7 +26,7 @@ const (
 func newBuildingSite(t *testing.T) (site, *install.Settings) {
 	t.Parallel()
 	settings := &install.Settings{Conda: install.CondaAuto}
-	s := managertest.New(t, service.Config{Install: func() install.Settings { return *settings }})
+	s := managertest.New(t, service.Config{CannotBuild: settings.CannotBuild})
 	s.Fill()
 	return site{s}, settings
 }
