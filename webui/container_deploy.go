@@ -193,7 +193,8 @@ func runtimeField(all []templates.Runtime, chosen string, plan *deploy.Result, p
 	f := field{Name: "runtime", Label: "Runtime", Kind: "select", Value: chosen, Options: []option{{"", "Automatic"}},
 		Help: "The runtime provides the image and the command that run the code."}
 	for _, r := range all {
-		if f.Options = append(f.Options, option{r.Name, msg.Verbatim(r.Title)}); chosen == "" && r.Name == plan.Runtime {
+		f.Options = append(f.Options, option{r.Name, msg.Verbatim(r.Title)})
+		if chosen == "" && r.Name == plan.Runtime {
 			f.Options[0].Label = msg.New("Automatic: %s", r.Title)
 		}
 	}

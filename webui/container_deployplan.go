@@ -82,7 +82,8 @@ func withCandidate(value func(string) string) func(string) string {
 func candidateRows(problem error, titles map[string]string) (rows []candidateRow) {
 	if choice, ok := errors.AsType[*deploy.ChoiceError](problem); ok {
 		for _, c := range choice.Shortlist() {
-			rows = append(rows, candidateRow{c.Runtime + candidateSeparator + c.MainFile, c.MainFile, titles[c.Runtime]})
+			value := c.Runtime + candidateSeparator + c.MainFile
+			rows = append(rows, candidateRow{value, c.MainFile, titles[c.Runtime]})
 		}
 	}
 	return rows

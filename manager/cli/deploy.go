@@ -78,7 +78,8 @@ func newDeploy() *cobra.Command {
 	flags := cmd.Flags()
 	flags.StringVarP(&project, "project", "p", "", "project of the app (required)")
 	flags.StringVar(&d.in.Runtime, "runtime", "", "runtime instead of the detected or current one, such as shiny")
-	flags.BoolVar(&d.in.DryRun, "dry-run", false, "show the plan and the changed files and settings, and upload nothing")
+	flags.BoolVar(&d.in.DryRun, "dry-run", false,
+		"show the plan and the changed files and settings, and upload nothing")
 	flags.BoolVar(&d.in.UpdatePackages, "update-packages", false,
 		"install the newest packages that the folder allows, instead of keeping their versions")
 	wait.add(cmd)

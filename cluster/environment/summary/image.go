@@ -49,7 +49,9 @@ func (out *Summary) compare(index bundle.Index, read Reader, s *Settings) {
 	}
 	if !slices.Contains(plan.Sources, lock) { // a built environment would prefer another file
 		unused := derive.Unused(index, lock)
-		rest := slices.DeleteFunc(slices.Clone(index), func(f bundle.File) bool { return slices.Contains(unused, f.Path) })
+		rest := slices.DeleteFunc(slices.Clone(index), func(f bundle.File) bool {
+			return slices.Contains(unused, f.Path)
+		})
 		plan, _ = derive.Plan(rest, read, s.MainFile, s.Framework) // then no packages are listed
 	}
 	d.Sources, d.Packages = []string{lock}, packagesOf(&plan, lock, environment.FromRuntime)
@@ -74,7 +76,8 @@ func (s *Settings) lockFile(index bundle.Index) string {
 	if _, ok := index.FindContent(s.LockFile); ok {
 		return s.LockFile
 	}
-	if at := slices.IndexFunc(index, func(f bundle.File) bool { return strings.EqualFold(f.Path, s.LockFile) }); at >= 0 {
+	at := slices.IndexFunc(index, func(f bundle.File) bool { return strings.EqualFold(f.Path, s.LockFile) })
+	if at >= 0 {
 		return index[at].Path
 	}
 	return ""

@@ -85,8 +85,9 @@ func (p *plan) summarySettings() summary.Settings {
 	s.Framework, s.StockImage = v.framework, p.Spec.Image() == v.image.Image() && p.Spec.LockFile != ""
 	switch {
 	case p.obstacle != "":
-		s.Advice, s.Fallback = msg.New("The app runs on the image %s, because this site cannot build its environment. %s",
-			p.Spec.Image(), p.obstacle), true
+		s.Fallback = true
+		s.Advice = msg.New("The app runs on the image %s, because this site cannot build its environment. %s",
+			p.Spec.Image(), p.obstacle)
 	case p.upgradable:
 		s.Advice = "To let Kiosc build the environment from the folder instead, deploy with --update-packages, or " +
 			"select Update packages in the browser."
