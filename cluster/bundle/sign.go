@@ -62,6 +62,7 @@ var auxiliaryFolders = []string{"test", "tests", "testthat", "testdata", "node_m
 // IsAuxiliary reports whether an app in a folder is not what its owner wants to deploy.
 func IsAuxiliary(folder string) bool {
 	return folder != "." && slices.ContainsFunc(strings.Split(strings.ToLower(folder), "/"), func(name string) bool {
-		return strings.HasPrefix(name, ".") || strings.HasSuffix(name, "_files") || slices.Contains(auxiliaryFolders, name)
+		return strings.HasPrefix(name, ".") || strings.HasSuffix(name, "_files") ||
+			slices.Contains(auxiliaryFolders, name)
 	})
 }

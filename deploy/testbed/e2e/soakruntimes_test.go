@@ -15,8 +15,8 @@ import (
 )
 
 // TestSoakRuntimes deploys each folder of testdata/runtimes without any setting, with the real framework from
-// conda-forge. It uses the app below the path prefix, and then on its subdomain. Each has a site of its own, which frees
-// the disk space of its environment.
+// conda-forge. It uses the app below the path prefix, and then on its subdomain. Each has a site of its own, which
+// frees the disk space of its environment.
 func TestSoakRuntimes(t *testing.T) {
 	m := mirror.Start(t)
 	// An empty stand-in, for copies of conda-forge that lack this package. Only marimo's editor uses it.
@@ -86,7 +86,8 @@ func (b *browser) within(what, script string) {
 func countMice(b *browser) {
 	b.Helper()
 	b.within("the server has counted", `(() => {
-		const below = (root) => [...root.querySelectorAll("*")].flatMap((e) => [e, ...e.shadowRoot ? below(e.shadowRoot) : []]);
+		const below = (root) => [...root.querySelectorAll("*")].
+			flatMap((e) => [e, ...e.shadowRoot ? below(e.shadowRoot) : []]);
 		const all = below(document);
 		if (all.some((e) => e.innerText?.trim() === "42 mice")) return true;
 		const button = all.find((e) => e.matches("button") && e.innerText.trim() === "Count");
@@ -97,7 +98,8 @@ func countMice(b *browser) {
 // executes is a promise of whether a kernel of the Jupyter server at base runs code that prints "42 mice".
 func executes(base, kernel string) string {
 	return `new Promise((resolve, reject) => {
-		const socket = new WebSocket(new URL(` + base + ` + "api/kernels/" + ` + kernel + ` + "/channels", location.href));
+		const path = ` + base + ` + "api/kernels/" + ` + kernel + ` + "/channels";
+		const socket = new WebSocket(new URL(path, location.href));
 		const send = (type, content) => socket.send(JSON.stringify({channel: "shell", parent_header: {}, metadata: {},
 			header: {msg_id: type, msg_type: type, session: "test", username: "", version: "5.3"}, content}));
 		let printed = false;
@@ -109,7 +111,8 @@ func executes(base, kernel string) string {
 		socket.onmessage = ({data}) => {
 			const m = JSON.parse(data);
 			printed ||= m.content.text?.includes("42 mice") === true;
-			if (m.parent_header.msg_id === "comm_info_request" && m.content.execution_state === "idle") resolve(printed);
+			if (m.parent_header.msg_id === "comm_info_request" &&
+				m.content.execution_state === "idle") resolve(printed);
 		};
 	})`
 }

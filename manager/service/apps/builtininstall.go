@@ -4,6 +4,7 @@ import (
 	"strings"
 
 	"kiosc/cluster/environment"
+	"kiosc/cluster/oci"
 )
 
 // The install commands of the built-in runtimes. Each ends with the lock file, so it is skipped if the folder has none;
@@ -82,7 +83,11 @@ else
 fi`
 }
 
-// FormerInstallCommand returns the command that earlier releases stored for a Python framework.
-func FormerInstallCommand(f environment.Framework) string {
-	return PipInstallCommand + " " + strings.ReplaceAll(strings.Join(f, " "), "python:", "")
+// releasedRenvCommand is the digest of the RenvInstallCommand that release a3110a68 stored in containers.
+const releasedRenvCommand = "sha256:24a78eff86ac500a377f213f19bdd4e1139b168db25512e21c136b4f09edca2b"
+
+// IsFormerInstallCommand reports whether an earlier release had the command in the runtime of a framework.
+func IsFormerInstallCommand(command string, f environment.Framework) bool {
+	return command == PipInstallCommand+" "+strings.ReplaceAll(strings.Join(f, " "), "python:", "") ||
+		oci.BlobOf([]byte(command)).Digest == releasedRenvCommand
 }

@@ -67,7 +67,8 @@ func pythonRuntimes() []BuiltIn {
 		pythonRuntime("fastapi", "b60e9a27-c413-4d85-9f72-000000000011", "A FastAPI service.",
 			"fastapi uvicorn websockets",
 			spec.Spec{Title: "FastAPI", Port: 8000, Command: launcher.Python("load.py", "fastapi.py")}),
-		pythonRuntime("gradio", "3e85d1f9-2b76-40ca-8a64-000000000012", "A Gradio app.", "gradio",
+		pythonRuntime("gradio", "3e85d1f9-2b76-40ca-8a64-000000000012", "A Gradio app.",
+			"gradio pytz", // Gradio imports pytz, which its Conda package does not require
 			spec.Spec{Title: "Gradio", Port: 7860, Command: launcher.Python("load.py", "gradio.py")},
 			`"GRADIO_ANALYTICS_ENABLED":"False"`, `"HF_HUB_DISABLE_TELEMETRY":"1"`),
 		pythonRuntime("panel", "d92a6c04-7e38-4b1d-a5f0-000000000013", "A HoloViz Panel app.", "panel nbformat",
@@ -76,8 +77,8 @@ func pythonRuntimes() []BuiltIn {
 		pythonRuntime("voila", "84f3b7ae-0d51-4c69-92be-000000000014", "A notebook as a dashboard, without its code.",
 			"voila ipykernel", spec.Spec{Title: "Voila", Port: 8866, KeepPrefix: true, MainFile: "index.ipynb",
 				Command: launcher.Python("voila.py")}),
-		pythonRuntime("marimo", "6a1058cd-f9b4-4e27-87c3-000000000015", "A marimo notebook as a read-only app.", "marimo",
-			spec.Spec{Title: "marimo", Port: 2718, KeepPrefix: true, Command: launcher.Python("marimo.py")},
+		pythonRuntime("marimo", "6a1058cd-f9b4-4e27-87c3-000000000015", "A marimo notebook as a read-only app.",
+			"marimo", spec.Spec{Title: "marimo", Port: 2718, KeepPrefix: true, Command: launcher.Python("marimo.py")},
 			`"MARIMO_SKIP_UPDATE_CHECK":"1"`),
 	}
 }

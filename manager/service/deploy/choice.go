@@ -191,8 +191,8 @@ func (p *plan) decide(v verdict) error {
 		return errSeveralFiles(v.candidates)
 	}
 	if p.runtime, p.detected = &matching[0], v.candidates[0].MainFile; len(v.others) > 0 {
-		p.warnings = append(p.warnings, msg.New("The folder also has other apps: %s. To deploy one of them, choose it as "+
-			"the main file.", listOf(v.others)))
+		p.warnings = append(p.warnings, msg.New("The folder also has other apps: %s. To deploy one of them, choose "+
+			"it as the main file.", listOf(v.others)))
 	}
 	return nil
 }

@@ -25,7 +25,9 @@ func (s *survey) detect(index bundle.Index) verdict {
 	findings := s.withoutParts()
 	top := s.atTop(findings)
 	apps, others := s.apps(findings)
-	others = slices.DeleteFunc(others, func(f bundle.Finding) bool { return f.Priority <= weakPriority })
+	others = slices.DeleteFunc(others, func(f bundle.Finding) bool { // the app's own modules and pages
+		return f.Priority <= weakPriority || f.Priority < usualPriority && f.Runtime == apps[0].Runtime
+	})
 	switch isFallback := slices.ContainsFunc(top, isReport); {
 	case len(top) > 0 && !isFallback && top[0].Priority <= bundle.MaxReportPriority: // a rule of the site's own
 		return verdict{candidates: s.candidates(top)}
@@ -78,14 +80,15 @@ func (s *survey) withoutApp(index bundle.Index, top []bundle.Finding) verdict {
 	code := s.signs[bundle.AppCode]
 	switch source := s.unrendered(index, top); {
 	case len(code) > 0 && len(top) > 0:
-		v.doubt = msg.New("%s may belong to an app that no runtime matches. A static site would publish its source, and "+
-			"Jupyter would give its users a shell. Choose the runtime.", code[0].Files[0])
+		v.doubt = msg.New("%s may belong to an app that no runtime matches. A static site would publish its source, "+
+			"and Jupyter would give its users a shell. Choose the runtime.", code[0].Files[0])
 	case source != "":
 		v.doubt = renderHint(source)
 	case len(top) == 0 && len(code) == 0:
 		v.candidates = s.candidates(s.deeperReports())
 		if len(v.candidates) > 0 {
-			v.doubt = "No app was found, only HTML files or notebooks in subfolders. Choose the runtime and the main file."
+			v.doubt = "No app was found, only HTML files or notebooks in subfolders. Choose the runtime and the " +
+				"main file."
 		}
 	}
 	return v

@@ -54,8 +54,8 @@ func (s site) folder(files ...string) (stored, local, released deploy.Input) {
 	}
 	stored = s.input("", pairs...)
 	stored.DryRun = true
-	return stored, deploy.Input{DefaultTitle: "App", DryRun: true, Local: &deploy.LocalFolder{Index: index, Hits: &hits}},
-		deploy.Input{DefaultTitle: "App", DryRun: true, Local: old}
+	local = deploy.Input{DefaultTitle: "App", DryRun: true, Local: &deploy.LocalFolder{Index: index, Hits: &hits}}
+	return stored, local, deploy.Input{DefaultTitle: "App", DryRun: true, Local: old}
 }
 
 // outcome is "runtime:main file", or "ask" and the candidates.
@@ -89,22 +89,26 @@ var detectedFolders = map[string][][]string{
 		{"viewer.py" + asHelper, "pages/one.py" + asStreamlit}},
 	"dash:app.py": {{"app.py=import dash, flask\nserver = flask.Flask(__name__)\napp = dash.Dash(server=server)"},
 		{"app.py" + asDashPart}},
-	"dash:plots.py":        {{"plots.py=import dash\napp = dash.Dash(server=site)", "site.py" + asFlask}},
-	"flask:app.py":         {{"app.py" + asFlask, "index.html", "a.ipynb"}, {"app.py" + asFlask, "plots.py" + asDashPart}},
-	"flask:wsgi.py":        {{"wsgi.py=from lab import create_app", "lab/__init__.py" + asFlask}},
-	"flask:lab/main.py":    {{"lab/main.py=from .app import app", "lab/app.py=class Site(Flask):", "lab/d.py" + asDashPart}},
-	"fastapi:api/main.py":  {{"api/main.py" + asFastAPI, "api/routers/a.py=import fastapi", "tests/t.py" + asFastAPI}},
-	"fastapi:app.py":       {{"app.py" + asFastAPI + "import gradio as gr\ngr.Blocks()"}},
-	"gradio:demo.py":       {{"demo.py=import gradio as gr\ngr.Interface(f).launch()"}},
-	"panel:view.py":        {{"view.py=import panel as pn\npn.Row().servable()"}},
-	"marimo:nb.py":         {{"nb.py=import marimo\napp = marimo.App()"}},
-	"voila:index.ipynb":    {{"index.ipynb", "b.ipynb", "requirements.txt=voila>=0.5"}, {"index.ipynb", "voila.json"}},
-	"plumber:api.R":        {{"api.R=#* @get /sum\nfunction() 1"}},
-	"plumber:plumber.R":    {{"plumber.R", "run.R=pr_run(pr('plumber.R'))"}},
-	"rmarkdown:report.Rmd": {{"report.Rmd=---\ntitle: A\n\nruntime: shiny_prerendered\n---", "report.html" + asRendered}},
-	"quarto:a.qmd":         {{"a.qmd=---\r\nserver: shiny\r\n---"}, {"a.qmd=---\nserver:\n  type: shiny\n---", "a.html"}},
-	"jupyter:":             {{"a.ipynb", "utils.py=import pandas", "requirements.txt=# voila", "docs/index.html"}},
-	"static:r.html":        {{"r.Rmd", "r.html", "draft.Rmd"}, {"r.ipynb", "r.html" + asRendered}},
+	"dash:plots.py": {{"plots.py=import dash\napp = dash.Dash(server=site)", "site.py" + asFlask}},
+	"flask:app.py": {{"app.py" + asFlask, "index.html", "a.ipynb"},
+		{"app.py" + asFlask, "plots.py" + asDashPart}},
+	"flask:wsgi.py": {{"wsgi.py=from lab import create_app", "lab/__init__.py" + asFlask}},
+	"flask:lab/main.py": {{"lab/main.py=from .app import app", "lab/app.py=class Site(Flask):",
+		"lab/d.py" + asDashPart}},
+	"fastapi:api/main.py": {{"api/main.py" + asFastAPI, "api/routers/a.py=import fastapi", "tests/t.py" + asFastAPI}},
+	"fastapi:app.py":      {{"app.py" + asFastAPI + "import gradio as gr\ngr.Blocks()"}},
+	"gradio:demo.py":      {{"demo.py=import gradio as gr\ngr.Interface(f).launch()"}},
+	"panel:view.py":       {{"view.py=import panel as pn\npn.Row().servable()"}},
+	"marimo:nb.py":        {{"nb.py=import marimo\napp = marimo.App()"}},
+	"voila:index.ipynb":   {{"index.ipynb", "b.ipynb", "requirements.txt=voila>=0.5"}, {"index.ipynb", "voila.json"}},
+	"plumber:api.R":       {{"api.R=#* @get /sum\nfunction() 1"}},
+	"plumber:plumber.R":   {{"plumber.R", "run.R=pr_run(pr('plumber.R'))"}},
+	"rmarkdown:report.Rmd": {{"report.Rmd=---\ntitle: A\n\nruntime: shiny_prerendered\n---",
+		"report.html" + asRendered}},
+	"quarto:a.qmd": {{"a.qmd=---\r\nserver: shiny\r\n---"},
+		{"a.qmd=---\nserver:\n  type: shiny\n---", "a.html"}},
+	"jupyter:":      {{"a.ipynb", "utils.py=import pandas", "requirements.txt=# voila", "docs/index.html"}},
+	"static:r.html": {{"r.Rmd", "r.html", "draft.Rmd"}, {"r.ipynb", "r.html" + asRendered}},
 	"static:docs/index.html": {{"_quarto.yml", "index.qmd", "a.ipynb", "header.html", "docs/index.html",
 		"docs/posts/index.html"}},
 	"static:out/index.html": {{"_quarto.yml", "index.qmd", "out/index.html"}},
@@ -119,8 +123,9 @@ var detectedFolders = map[string][][]string{
 	"ask static:index.html": {{"index.html", "manage.py"}, {"index.html", "web/views.py=from django.http import A"},
 		{"index.html", "index.php"}},
 	"ask static:site/index.html": {{"site/index.html", "notes.txt"}},
-	"ask jupyter:":               {{"a.ipynb", "main.py=curdoc().add_root(p)"}, {"_quarto.yml", "index.qmd", "a.ipynb"}},
-	"ask":                        {{"a.csv"}, {"tests/app.R"}, {"a.qmd=---\ntitle: A\n---\n```\nserver: shiny\n```"}},
+	"ask jupyter:": {{"a.ipynb", "main.py=curdoc().add_root(p)"},
+		{"_quarto.yml", "index.qmd", "a.ipynb"}},
+	"ask": {{"a.csv"}, {"tests/app.R"}, {"a.qmd=---\ntitle: A\n---\n```\nserver: shiny\n```"}},
 }
 
 func TestDetection_ChoosesOrAsks(t *testing.T) {
@@ -172,10 +177,10 @@ func TestDetection_ExplainsItself(t *testing.T) {
 		stored, _, _ := s.folder(files...)
 		require.Contains(t, s.refused(stored), want)
 	}
-	stored, _, _ := s.folder("app.R", "api/plumber.R")
+	stored, _, _ := s.folder("app.R", "api/plumber.R", "R/run_app.R=shinyApp(ui, server)")
 	r, err := s.try(stored)
 	require.NoError(t, err)
-	require.Contains(t, fmt.Sprint(r.Warnings), "other apps: api/plumber.R (plumber)")
+	require.Contains(t, fmt.Sprint(r.Warnings), "other apps: api/plumber.R (plumber).")
 }
 
 func TestDetection_FollowsTheMainFile(t *testing.T) {
@@ -183,8 +188,10 @@ func TestDetection_FollowsTheMainFile(t *testing.T) {
 	files := []string{"app.R", "a.ipynb", "src/view.py" + asStreamlit, "tests/app.py" + asFlask, "out/qc.html",
 		"start.py", "r.qmd"}
 	stored, local, _ := s.folder(files...)
-	for file, want := range map[string]string{"src/view.py": "streamlit:src/view.py", "tests/app.py": "flask:tests/app.py",
-		"out/qc.html": "static:out/qc.html", "start.py": "ask", "r.qmd": "ask", "missing.py": "ask"} {
+	for file, want := range map[string]string{"src/view.py": "streamlit:src/view.py",
+		"tests/app.py": "flask:tests/app.py",
+		"out/qc.html":  "static:out/qc.html", "start.py": "ask",
+		"r.qmd": "ask", "missing.py": "ask"} {
 		require.Equal(t, want, s.outcome(stored, file))
 		require.Equal(t, want, s.outcome(local, file))
 	}

@@ -73,7 +73,8 @@ func (s *survey) applySigns() {
 		switch first := f.Files[0]; {
 		case f.Runtime == voilaRuntime && nearest(voila, f.Folder) != nil:
 			f.Priority = max(f.Priority, weakPriority+1)
-		case f.Runtime == staticRuntime && isProject && path.Base(first) == "index.html" && strings.Count(first, "/") == 1:
+		case f.Runtime == staticRuntime && isProject && path.Base(first) == "index.html" &&
+			strings.Count(first, "/") == 1:
 			f.Folder, f.Priority = ".", max(min(f.Priority, bundle.MaxReportPriority-1), renderedPriority+1)
 			if strings.HasPrefix(first, "_") || strings.HasPrefix(first, "docs/") {
 				f.Priority = bundle.MaxReportPriority // a usual output folder

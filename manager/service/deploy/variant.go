@@ -104,7 +104,7 @@ func (s *Service) chooseVariant(p *plan, to *spec.Spec, v *variants) (err error)
 	wasBuilt := !p.switches() && isBuilt(&p.before.Spec)
 	customized := slices.ContainsFunc(imageFields, p.given) || to.Image() != v.image.Image() ||
 		to.LockFile != v.image.LockFile ||
-		to.InstallCommand != v.image.InstallCommand && to.InstallCommand != apps.FormerInstallCommand(v.framework)
+		to.InstallCommand != v.image.InstallCommand && !apps.IsFormerInstallCommand(to.InstallCommand, v.framework)
 	switch {
 	case isBuilt(to) && wasBuilt:
 	case isBuilt(to):

@@ -23,7 +23,8 @@ func Python(names ...string) string {
 // R returns a command that runs a script. The shell passes it in a variable, because Rscript splits and limits the text
 // of -e.
 func R(name string) string {
-	return `sh -c 'LAUNCHER=$0 exec Rscript -e "eval(parse(text = Sys.getenv(\"LAUNCHER\")))"' ` + quoted([]string{name})
+	return `sh -c 'LAUNCHER=$0 exec Rscript -e "eval(parse(text = Sys.getenv(\"LAUNCHER\")))"' ` +
+		quoted([]string{name})
 }
 
 // Shell returns a command that runs a script.
