@@ -55,7 +55,8 @@ func keptCode(container, template *spec.Spec) []string {
 	case template.IsRuntime():
 		return []string{spec.FieldBundle, spec.FieldPackagesUpdated, "main_file"}
 	}
-	return []string{spec.FieldBundle, spec.FieldPackagesUpdated, "main_file", "bundle_path", "lock_file", "install_command"}
+	return []string{spec.FieldBundle, spec.FieldPackagesUpdated, "main_file", "bundle_path", "lock_file",
+		"install_command"}
 }
 
 // dropForeignCode removes the bundle from settings that a form copies from a project to another, or to a template.

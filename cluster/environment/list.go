@@ -132,7 +132,8 @@ func (f *Frozen) check() error {
 	switch {
 	case f.Language != Python && f.Language != R || !shortLines(f.Version, f.Architecture):
 		return errors.New("the interpreter is not valid")
-	case len(f.Packages) > maxListedPackages || slices.ContainsFunc(f.Packages, func(p Package) bool { return !p.valid() }):
+	case len(f.Packages) > maxListedPackages ||
+		slices.ContainsFunc(f.Packages, func(p Package) bool { return !p.valid() }):
 		return errors.New("a package is not valid, or there are too many")
 	}
 	slices.SortStableFunc(f.Packages, func(a, b Package) int {

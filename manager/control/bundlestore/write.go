@@ -4,6 +4,7 @@ import (
 	"bufio"
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"io"
 	"slices"
@@ -21,6 +22,9 @@ import (
 
 // streamPart is the size of the parts of a stream, and so of its temporary file.
 const streamPart = 256 << 20
+
+// maxLookups hides the latency of a remote store, in which an environment has hundreds of parts.
+const maxLookups = 16
 
 // MaxStream is the largest stream that PutStream accepts.
 const MaxStream int64 = streamPart * state.MaxBundleParts
@@ -100,12 +104,21 @@ func (s *Store) Complete(ctx context.Context, b *state.Bundle) (bool, error) {
 	if err != nil {
 		return false, err
 	}
+	group, lookups := errgroup.WithContext(ctx)
+	group.SetLimit(maxLookups)
 	for _, one := range b.Blobs() {
-		if has, err := oci.Has(ctx, store, one); err != nil || !has {
-			return false, s.storeError(ctx, err)
-		}
+		group.Go(func() error {
+			has, err := oci.Has(lookups, store, one)
+			if err == nil && !has {
+				err = ErrDamaged
+			}
+			return err
+		})
 	}
-	return true, nil
+	if err = group.Wait(); err == nil || errors.Is(err, ErrDamaged) {
+		return err == nil, nil
+	}
+	return false, s.storeError(ctx, err)
 }
 
 // PutStream writes a tar stream of up to limit bytes as the parts of b, which needs a project and a kind. An empty ID
