@@ -104,6 +104,7 @@ func (m *bench) withKiosc() string {
 	round := &roundTB{B: m.B}
 	defer round.end()
 	k, dir := testbed.Start(round, m.mirror.Settings()...), m.TempDir()
+	m.awaitHost(k)
 	memory := k.Memory()
 	out := m.deploy(k, dir, "first", "tidyverse")
 	stored := m.storeSize(k)
@@ -117,6 +118,19 @@ func (m *bench) withKiosc() string {
 	return version[1]
 }
 
+// awaitHost deploys a static page, so that the agent's startup is not timed.
+func (m *bench) awaitHost(k *testbed.Kiosc) {
+	dir := m.TempDir()
+	require.NoError(m, os.WriteFile(filepath.Join(dir, "index.html"), []byte("page"), 0o644))
+	m.run(deployCommand(k, dir, "Page"))
+}
+
+func deployCommand(k *testbed.Kiosc, dir, title string) *exec.Cmd {
+	cmd := exec.Command(k.Binary, "deploy", dir, "--project", k.Project(), "--title", title, "--wait=20m")
+	cmd.Env = append(os.Environ(), "KIOSC_ADDR=http://"+k.Addr, "KIOSC_TOKEN="+k.Token)
+	return cmd
+}
+
 func (m *bench) deploy(k *testbed.Kiosc, dir, step string, packages ...string) string {
 	code := "library(shiny)\n"
 	for _, name := range packages {
@@ -124,8 +138,7 @@ func (m *bench) deploy(k *testbed.Kiosc, dir, step string, packages ...string) s
 	}
 	code += fmt.Sprintf("shinyApp(fluidPage(%q), function(input, output) {})\n", step)
 	require.NoError(m, os.WriteFile(filepath.Join(dir, "app.R"), []byte(code), 0o644))
-	cmd := exec.Command(k.Binary, "deploy", dir, "--project", k.Project(), "--title", "Benchmark", "--wait=20m")
-	cmd.Env = append(os.Environ(), "KIOSC_ADDR=http://"+k.Addr, "KIOSC_TOKEN="+k.Token)
+	cmd := deployCommand(k, dir, "Benchmark")
 	messages, err := cmd.StderrPipe()
 	require.NoError(m, err)
 	var out strings.Builder
