@@ -1,13 +1,16 @@
 package bundlestore
 
 import (
+	"context"
 	"crypto/sha256"
 	"fmt"
 	"io"
 	"os"
 
+	"kiosc/cluster/blob"
 	"kiosc/cluster/fault"
 	"kiosc/cluster/oci"
+	"kiosc/cluster/state"
 )
 
 // roomStep is how many bytes are written between checks of the free disk space.
@@ -56,6 +59,20 @@ func (s *Spool) Content(b oci.Blob) *io.SectionReader {
 		return nil
 	}
 	return io.NewSectionReader(s.file, offset, b.Size)
+}
+
+// put writes a blob unless the project has it. The spool has computed its digest, so it is not hashed again.
+func (s *Spool) put(ctx context.Context, store blob.Store, reserved state.BlobUpload) error {
+	if reserved.Stored {
+		if has, err := oci.Has(ctx, store, reserved.Blob); err != nil || has {
+			return err
+		}
+	}
+	content := s.Content(reserved.Blob)
+	if content == nil {
+		return fmt.Errorf("the spool has no blob %s", reserved.Digest)
+	}
+	return store.Put(ctx, oci.Key(reserved.Digest), content, reserved.Size)
 }
 
 // Close frees the disk space.

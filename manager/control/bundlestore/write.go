@@ -171,10 +171,7 @@ func (s *Store) putBlobs(ctx context.Context, project string, spool *Spool, blob
 	group.SetLimit(batchWriters)
 	for _, u := range uploads {
 		group.Go(func() error {
-			err := s.write(ctx, store, u, source{u.Blob, func(w io.Writer) error {
-				_, err := io.CopyBuffer(w, spool.Content(u.Blob), make([]byte, 256<<10))
-				return err
-			}, false})
+			err := s.storeError(ctx, spool.put(ctx, store, u))
 			if err == nil && !u.Stored {
 				_, err = s.cfg.Node.Propose(ctx, &state.ImageBlobStored{Project: project, Blob: u.Blob, At: time.Now().UTC()})
 			}
