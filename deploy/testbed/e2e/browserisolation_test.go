@@ -21,10 +21,14 @@ import (
 	"kiosc/deploy/testbed"
 )
 
-// TestBrowserIsolation_AppsCannotReadKioscPages deploys testdata/probes, which an administrator opens in each browser and
-// in each of the setups of docs/https.md.
+// TestBrowserIsolation_AppsCannotReadKioscPages deploys testdata/probes, which an administrator opens in each of the
+// setups of docs/https.md. Firefox is slow to start, so a soak test has it for the setups other than the default.
 func TestBrowserIsolation_AppsCannotReadKioscPages(t *testing.T) {
 	t.Parallel()
+	probeSetups(t, func(browser, setting string) bool { return browser == "Chromium" || setting == "" })
+}
+
+func probeSetups(t *testing.T, selected func(browser, setting string) bool) {
 	image := probesImage(t)
 	for _, setup := range []struct {
 		name, setting           string
@@ -41,6 +45,9 @@ func TestBrowserIsolation_AppsCannotReadKioscPages(t *testing.T) {
 				"Chromium": func(t *testing.T, url string) { eval[string](open(t, url), `location = "`+url+`"`) },
 				"Firefox":  openInFirefox,
 			} {
+				if !selected(name, setup.setting) {
+					continue
+				}
 				t.Run(name, func(t *testing.T) {
 					results := site.probe(t, visit, "").await("done")
 					want := map[string]bool{

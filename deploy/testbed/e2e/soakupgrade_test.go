@@ -16,4 +16,6 @@ func TestSoakUpgrade_FromBeforeFeatureLevels(t *testing.T) {
 }
 
 // TestSoakUpgrade_MigratesInstancesOfAllModes starts with containers of feature level 4.
-func TestSoakUpgrade_MigratesInstancesOfAllModes(t *testing.T) { upgradeAllModes(t, testbed.ReleaseLevel4) }
+func TestSoakUpgrade_MigratesInstancesOfAllModes(t *testing.T) {
+	upgradeAllModes(t, testbed.ReleaseLevel4)
+}
