@@ -88,7 +88,7 @@ func (f *lockedFolder) command(files ...string) *exec.Cmd {
 		require.NoError(f, os.WriteFile(filepath.Join(f.dir, pair[0]), []byte(pair[1]), 0o644))
 	}
 	cmd := exec.CommandContext(f.Context(), f.binary, "deploy", f.dir, "--project", f.site.Project(), "--title", f.title,
-		"--wait=6m")
+		"--wait=15m")
 	cmd.Env = append(os.Environ(), "KIOSC_ADDR=http://"+f.site.Addr, "KIOSC_TOKEN="+f.site.Token)
 	return cmd
 }

@@ -124,7 +124,8 @@ func TestSoak_ProxyForInstallCommands(t *testing.T) {
 
 	command := `env; Rscript -e 'install.packages(c("inner", "outer"), "/kiosc-deps", c(Sys.getenv("CRAN"), "` +
 		h.outside.URL + mirror.CRAN + `"))'; `
-	for name, url := range map[string]string{"lab": "https://lab.outside.test/", "manager": "http://" + h.Manager(1).Addr} {
+	probes := map[string]string{"lab": "https://lab.outside.test/", "manager": "http://" + h.Manager(1).Addr}
+	for name, url := range probes {
 		command += fmt.Sprintf(`python -c 'import urllib.request as r; print("%s", r.urlopen("%s").status)' 2>/dev/null; `,
 			name, url)
 	}
@@ -158,4 +159,74 @@ func TestSoak_ProxyForInstallCommands(t *testing.T) {
 	h.setProxy("expired")
 	require.Contains(t, folder("Expired").fail(files...), "The site's proxy requires another login.")
 	awaitNoInstallation(h.Cluster)
+
+	h.setProxy(proxyPassword)
+	h.Agent(1).Stop()
+	h.Agent(1).Install(testbed.Earlier(t, "a3110a68"))
+	h.Agent(1).Start()
+	h.WaitReady()
+	out = h.folder("Old", pythonFields("kiosc-e2e/lab", map[string]any{"install_command": "env; false"})).fail(files...)
+	require.Contains(t, out, "PIP_INDEX_URL=")
+	require.NotRegexp(t, "(?i)_proxy=|"+proxyPassword, out, "an old agent cannot filter, so it must not use the proxy")
+}
+
+// TestSoak_ProxyForEnvironments runs micromamba, uv and R on an image without certificates.
+func TestSoak_ProxyForEnvironments(t *testing.T) {
+	h := startHospital(t)
+	out, err := exec.Command("sh", "-c", `docker save debian:13-slim | docker -H "$0" load`,
+		"unix://"+h.Machines.Socket("d1")).CombinedOutput()
+	require.NoError(t, err, "%s", out)
+	h.CLI(append([]string{"settings", "set"}, h.outside.Settings()...)...)
+	h.CLI("project", "update", h.Project(), "--egress", "none")
+
+	t.Run("Python", func(t *testing.T) {
+		h.t = t
+		h.outside.AddWheel(mirror.Package{Name: "kiosc-greet", Version: "1.0",
+			Files: map[string]string{"greet.py": "text = 'from PyPI'"}})
+		h.outside.AddConda("bioconda", mirror.Package{Name: "kiosc-tool", Version: "1.0",
+			Files: map[string]string{"bin/kiosc-tool": "#!/bin/sh\necho from Bioconda\n"}})
+		f := h.folder("Python", map[string]any{})
+		f.deploy("environment.yml", "dependencies: [flask, kiosc-tool, pip: [kiosc-greet]]", "app.py",
+			`import flask, greet, os, subprocess
+app = flask.Flask(__name__)
+app.get("/")(lambda: f"{os.environ.get('https_proxy')} {greet.text} {subprocess.getoutput('kiosc-tool')}")`)
+		f.awaitResponse(f.id(), "None from PyPI from Bioconda")
+		const unlisted = "dependencies: [flask, pip: ['https://lab.outside.test/a-1-py3-none-any.whl']]"
+		require.Contains(t, f.fail("environment.yml", unlisted),
+			"The egress policy blocked a connection to lab.outside.test:443")
+		require.NotContains(t, h.proxyLog(), "lab.outside")
+	})
+	t.Run("R", func(t *testing.T) {
+		h.t = t
+		h.outside.AddRPackage(mirror.CRAN, mirror.Package{Name: "kioscgreet", Version: "1.0",
+			Files: map[string]string{"R/text.R": "text <- function() 'from CRAN'"}})
+		f := h.folder("R", map[string]any{})
+		f.deploy("app.R", `shiny::shinyApp(shiny::p(kioscgreet::text()), function(input, output) {})`)
+		f.awaitResponse(f.id(), "from CRAN")
+	})
+}
+
+// TestSoak_SiteWithoutCondaMirror has only the mirrors that earlier releases had. The test image stands in for those of
+// the runtimes.
+func TestSoak_SiteWithoutCondaMirror(t *testing.T) {
+	c := startInstallCluster(t, "javascript/mathjax|perl", testbed.Classic)
+	for _, image := range []string{"python:3.12-slim", "rocker/shiny:4.4.2"} {
+		c.Machines.Docker("d1", "tag", "kiosc-e2e/apps:1", image)
+	}
+	m := mirror.New(t, listenBeside(t, c, c.Agent(1)))
+	m.Start()
+	m.AddWheel(mirror.Package{Name: "greet", Version: "1.0", Files: map[string]string{"greet.py": "text = 'greet 1.0'"}})
+	// These satisfy pip. The app needs no WebSockets, and Debian's FastAPI names another Starlette than it has.
+	m.AddWheel(mirror.Package{Name: "websockets", Version: "1.0"})
+	m.AddWheel(mirror.Package{Name: "starlette", Version: "0.25.0"})
+	c.CLI("settings", "set", "KIOSC_PYTHON_INDEX_URL="+m.URL+mirror.PythonIndex, "KIOSC_CRAN_URL="+m.URL+mirror.CRAN)
+	for want, files := range map[string][]string{
+		"greet 1.0": {"requirements.txt", "greet==1.0\n", "app.py",
+			"import fastapi, greet\napp = fastapi.FastAPI()\napp.get('/')(lambda: greet.text)\n"},
+		"only Shiny": {"app.R", `shiny::shinyApp("only Shiny", function(input, output) {})`},
+	} {
+		f := newLockedFolder(t, &c.Manager(1).Client, c.Binary(), want, map[string]any{})
+		require.Contains(t, f.deploy(files...), "This site has a package mirror, but none for Conda.")
+		f.awaitResponse(f.id(), want)
+	}
 }
