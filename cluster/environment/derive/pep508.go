@@ -21,7 +21,7 @@ var (
 	markerSyntax     = regexp.MustCompile(`^` + markerComparison + `((and|or)` + markerComparison + `)*$`)
 	pythonRange      = regexp.MustCompile(`^` + pythonClause + `(,` + pythonClause + `)*$`)
 	namedRequirement = regexp.MustCompile(`^([A-Za-z0-9][\w.-]*)\s*(?:\[([^\]]*)\])?\s*(@.*|[(<>=!~].*)?$`)
-	trailingExtras   = regexp.MustCompile(`^(.*)\[([^\]]*)\]$`)
+	locationExtras   = regexp.MustCompile(`^(.*)\[([^\]]*)\](&.*)?$`)
 	archiveName      = regexp.MustCompile(`(?i)\.(whl|tar\.gz|tgz|tar\.bz2|zip)$`)
 	versionInName    = regexp.MustCompile(`-v?\d.*`)
 	versionPrefix    = regexp.MustCompile(`([<>=])v(\d)`)
@@ -47,8 +47,8 @@ func parseRequirement(text string) (r environment.Requirement, ok bool) {
 	r = environment.Requirement{Ecosystem: environment.Python, Marker: strings.Join(strings.Fields(marker), " ")}
 	match := namedRequirement.FindStringSubmatch(text)
 	if match == nil || match[3] == "" && archiveName.MatchString(match[1]) {
-		if extras := trailingExtras.FindStringSubmatch(text); extras != nil {
-			text, r.Extras = extras[1], splitExtras(extras[2])
+		if extras := locationExtras.FindStringSubmatch(text); extras != nil {
+			text, r.Extras = extras[1]+extras[3], splitExtras(extras[2])
 		}
 		r.URL = text
 		r.Name, r.Unnamed = nameInLocation(text)

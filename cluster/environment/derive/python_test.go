@@ -303,3 +303,8 @@ dependencies:
 		main:  "app.R", packages: "conda:python=3.11 conda:samtools DT",
 	}}
 }
+
+func TestPlan_ExtrasInAnEggFragment(t *testing.T) {
+	e := example{main: "app.py", packages: "b[x]@git+https://git.example/b#egg=b&subdirectory=py"}
+	e.verify(t, files{"app.py": "", "requirements.txt": "git+https://git.example/b#egg=b[x]&subdirectory=py"})
+}
