@@ -22,10 +22,18 @@ const (
 	outputDelay = 5 * time.Second
 )
 
-var urlLogin = regexp.MustCompile(`://[^/\s]*@`)
+var (
+	urlLogin = regexp.MustCompile(`://[^/\s]*@`)
+	// channelToken is how Conda channels take a token, and queryToken how GitLab, GitHub and object stores do.
+	channelToken = regexp.MustCompile(`(^|/)t/[\w-]{32,}/`)
+	queryToken   = regexp.MustCompile(`(?i)([?&][\w-]*(?:token|signature|sig)=)[\w.~%+/=-]+`)
+)
 
 // withoutLogins removes the credentials of all URLs in text.
-func withoutLogins(text string) string { return urlLogin.ReplaceAllString(text, "://") }
+func withoutLogins(text string) string {
+	text = channelToken.ReplaceAllString(urlLogin.ReplaceAllString(text, "://"), "$1")
+	return queryToken.ReplaceAllString(text, "$1")
+}
 
 // excerpt returns the end of a tool's output, for a Failure.
 func excerpt(output string) string {

@@ -56,6 +56,16 @@ func TestChannelsOf(t *testing.T) {
 	require.Equal(t, []string{"conda-forge", "bioconda", "lab", "https://lab.example/channel"}, names)
 }
 
+func TestTokensStayOutOfResults(t *testing.T) {
+	const token = "ab-01234567-89ab-cdef-0123-456789abcdef"
+	c := newChannel("t/" + token + "/lab")
+	require.Equal(t, "lab", c.name)
+	require.Contains(t, c.url, token)
+	require.NotContains(t, c.lacks("a").Error(), token)
+	remote := rRemote{kind: "url", address: "https://git.example/a.tar.gz?private_token=" + token + "&sha=v1"}
+	require.Equal(t, "https://git.example/a.tar.gz?private_token=&sha=v1", remote.String())
+}
+
 func TestWheelsOf(t *testing.T) {
 	page := `<a href="a-1.0-cp39-cp39-manylinux2014_` + machine + `.whl#sha256=1">
 		<a href="a-1.0-cp310-cp310-win_amd64.whl"> <a href="a-1.0-cp311-cp311-musllinux_1_1_` + machine + `.whl">
