@@ -19,7 +19,7 @@ var detectionRules = map[string][]string{
 		"90: Home.py " + imports("streamlit"), "90: *.py st.set_page_config(",
 		`90: *.py /^import streamlit\b(?s:.*)^(if __name__|(with |if |\w[\w, ]*= *)?st\.)/`,
 		"75: *.py " + imports("streamlit")},
-	"dash":  {"index.py " + imports("dash"), "app.py " + imports("dash"), `90: *.py /\bDash(Proxy)?\(/`},
+	"dash":  {"index.py " + imports(`dash(_\w+)?`), "app.py " + imports("dash"), `90: *.py /\bDash(Proxy)?\(/`},
 	"flask": {"87: app.py " + creates("Flask"), "87: main.py " + creates("Flask"), "82: *.py " + creates("Flask")},
 	"fastapi": {"88: main.py " + creates("FastAPI"), "88: app.py " + creates("FastAPI"),
 		"83: *.py " + creates("FastAPI")},
@@ -45,7 +45,7 @@ const (
 )
 
 // imports is the pattern for Python code that imports a package.
-func imports(name string) string { return `/^\s*(import|from)\s+` + name + `\b/` }
+func imports(name string) string { return `/^\s*(import\s+([\w. ]+, *)*|from\s+)` + name + `\b/` }
 
 // creates is the pattern for Python code that creates an object of a class, or derives a class from it.
 func creates(class string) string { return `/^[^#\n]*(\b` + class + `\(|\((\w+\.)?` + class + `\):)/` }

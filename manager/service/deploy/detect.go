@@ -37,7 +37,7 @@ func (s *survey) detect(index bundle.Index) verdict {
 		return verdict{candidates: s.candidates(slices.Concat(apps, top))}
 	}
 	v := verdict{candidates: s.candidates(apps), others: s.candidates(others)}
-	if outer := s.codeAbove(apps[0].Folder); len(v.candidates) == 1 && outer != "" {
+	if outer := cmp.Or(s.codeAbove(apps[0].Folder), callerOf(apps[0], index)); len(v.candidates) == 1 && outer != "" {
 		v.doubt = msg.New("The app could be %s or %s. Choose the main file.", outer, v.candidates[0].MainFile)
 		if path.Ext(v.candidates[0].MainFile) == path.Ext(outer) {
 			v.candidates = append(v.candidates, Candidate{v.candidates[0].Runtime, outer})
@@ -147,6 +147,18 @@ func (s *survey) codeAbove(folder string) string {
 	for _, f := range s.signs[bundle.AppCode] {
 		if slices.Contains(above, f.Folder) && path.Ext(f.Files[0]) == ".py" {
 			return f.Files[0]
+		}
+	}
+	return ""
+}
+
+// callerOf returns a file with a usual name beside one that only imports a framework, or "". If such a module were run
+// instead, it would show an empty page, which no check can tell from a working app.
+func callerOf(f bundle.Finding, index bundle.Index) string {
+	for _, name := range []string{"app.py", "main.py"} {
+		file := path.Join(f.Folder, name)
+		if _, ok := index.FindContent(file); ok && f.Priority <= weakPriority && !slices.Contains(f.Files, file) {
+			return file
 		}
 	}
 	return ""
