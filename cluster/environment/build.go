@@ -50,6 +50,8 @@ type Frozen struct {
 	Packages []Package `json:"packages"`
 	// Notes are the differences from the plan that the user must know.
 	Notes []Note `json:"notes,omitempty"`
+	// Inferred is Plan.Inferred. The manager sets it.
+	Inferred []string `json:"inferred,omitempty"`
 }
 
 // Package is an installed package.

@@ -48,7 +48,7 @@ type Failure struct {
 	Subjects []string `json:"subjects,omitempty"`
 	// Setting selects the repository. It is empty for one that the folder names.
 	Setting string `json:"setting,omitempty"`
-	// Detail is a short excerpt of a tool's output.
+	// Detail is for the log: a short excerpt of a tool's output, or another hint.
 	Detail string `json:"detail,omitempty"`
 }
 

@@ -98,6 +98,19 @@ const (
 	FindLinks     Role = "links"    // a page of links, as for --find-links
 )
 
+// ID is the ecosystem and the name, as in "python:numpy".
+func (r *Requirement) ID() string { return string(r.Ecosystem) + ":" + r.Name }
+
+// Inferred returns the IDs of the requirements that only the code names.
+func (p *Plan) Inferred() (ids []string) {
+	for _, r := range p.Requirements {
+		if r.Origin == FromCode {
+			ids = append(ids, r.ID())
+		}
+	}
+	return ids
+}
+
 // Digest identifies what the plan installs.
 func (p *Plan) Digest() string {
 	encoded, _ := json.Marshal(p) // its types cannot fail

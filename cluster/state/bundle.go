@@ -58,7 +58,7 @@ type BundleEnvironment struct {
 	// Packages is the environment.Frozen list as JSON.
 	Packages oci.Blob `cbor:",omitzero"`
 	// Only an environment that this site has built has the following digests. Plan is that of the plan and the image's
-	// name, and Declared that of the plan without the packages that only the code names.
+	// name, and Declared the same without the packages that only the code names.
 	Plan, Declared string `cbor:",omitempty"`
 	// Lineage identifies the choice of versions: the plan, and the package list that it has followed. The builds for
 	// different architectures share it.

@@ -28,14 +28,18 @@ func (i *Installer) provideEnvironment(ctx context.Context, r *request) (b state
 	if err != nil {
 		return b, err
 	}
-	r.result.Plan, r.result.Declared = digest("%s %q", plan.Digest(), r.image.Name), declared(plan)
+	r.result.Plan = digest("%s %q", plan.Digest(), r.image.Name)
+	r.result.Declared = digest("%s %q", declared(plan), r.image.Name)
+	r.inferred = plan.Inferred()
+	if i.suffices(ctx, r, &plan, &previous) {
+		if b, ok, err := i.findComplete(ctx, r.in.Project, previous.ID); err != nil || ok && r.host.fits(&b) {
+			return b, err
+		}
+	}
 	switch was := previous.Environment; was.Plan {
 	case "":
 		r.result.Lineage = digest("%s %q", r.result.Plan, r.in.Spec.PackagesUpdated)
 	case r.result.Plan:
-		if b, ok, err := i.findComplete(ctx, r.in.Project, previous.ID); err != nil || ok && r.host.fits(&b) {
-			return b, err
-		}
 		r.result.Lineage = was.Lineage
 	default:
 		r.result.Lineage = digest("%s after %s", r.result.Plan, was.Packages.Digest)
@@ -48,6 +52,16 @@ func (i *Installer) provideEnvironment(ctx context.Context, r *request) (b state
 	return i.obtain(ctx, r)
 }
 
+// suffices reports whether the previous environment has all that the plan needs. It has after most changes of the
+// imports, which remove a name or add that of an installed package.
+func (i *Installer) suffices(ctx context.Context, r *request, plan *environment.Plan, previous *state.Bundle) bool {
+	if was := previous.Environment; was.Plan == r.result.Plan || was.Declared != r.result.Declared {
+		return was.Plan == r.result.Plan
+	}
+	list, ok, _ := i.cfg.Bundles.Frozen(ctx, previous) // describeBuild reports the error
+	return ok && derive.Covers(&list, plan)
+}
+
 func (i *Installer) plan(ctx context.Context, r *request) (environment.Plan, error) {
 	code, index, err := i.code(ctx, r.in)
 	if err != nil {
@@ -57,9 +71,9 @@ func (i *Installer) plan(ctx context.Context, r *request) (environment.Plan, err
 	return derive.Plan(index, read, r.in.Spec.MainFile, r.framework)
 }
 
-// declared returns the digest of a plan without what a change of the code alone can change.
+// declared returns the digest of a plan without the packages that only the code names.
 func declared(plan environment.Plan) string {
-	plan.Sources, plan.ImportPaths = nil, nil
+	plan.Sources = nil
 	plan.Requirements = slices.DeleteFunc(slices.Clone(plan.Requirements), func(r environment.Requirement) bool {
 		return r.Origin == environment.FromCode
 	})

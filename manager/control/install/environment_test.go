@@ -132,6 +132,31 @@ func TestEnvironment_NewImportKeepsAll(t *testing.T) {
 	require.True(t, f.lastBuild().KeepAll)
 }
 
+func TestEnvironment_ChangedImportsInstallOnlyWhatIsMissing(t *testing.T) {
+	f := newBuildFixture(t)
+	f.command = func(_ context.Context, r *run) transfer.InstallResult {
+		r.content["kiosc-deps/"+environment.FrozenFile] = `{"language": "python", "version": "3.12.1", "packages": [
+			{"ecosystem": "conda", "name": "numpy", "build": "py312_0"}, {"ecosystem": "python", "name": "idna"},
+			{"ecosystem": "conda", "name": "graphviz", "build": "h1_0"}],
+			"notes": [{"kind": "skipped", "subjects": ["nosuch"]}]}`
+		return transfer.InstallResult{}
+	}
+	code := func(imports string) func(*spec.Spec) {
+		return func(s *spec.Spec) { s.MainFile, s.Bundle = "app.py", f.upload("p1", "app.py", "import "+imports) }
+	}
+	f.create("p1", "a", "", built, code("nosuch, xgboost"))
+	first := f.start("a", image)
+	for _, imports := range []string{"nosuch", "nosuch, xgboost, numpy", "nosuch, idna"} {
+		f.update("a", 0, code(imports))
+		require.Equal(t, first, f.start("a", image), imports)
+	}
+	for i, imports := range []string{"nosuch, graphviz", "graphviz"} {
+		f.update("a", 0, code(imports))
+		f.start("a", image)
+		require.Equal(t, i+2, f.count(), imports)
+	}
+}
+
 func TestEnvironment_IsKeyedByArchitecture(t *testing.T) {
 	f := newBuildFixture(t)
 	f.setHost("n2", "arm64")
@@ -226,7 +251,7 @@ func TestEnvironment_ReportsFailuresAndNotes(t *testing.T) {
 		builds        int
 	}{
 		{`{"kind": "unreachable", "subjects": ["https://ana:s3cret@conda.test"]}`, "ana:<masked>@conda.test is unr", 2},
-		{`{"kind": "missing", "subjects": ["six"]}`, "No repository has the package six.", 1},
+		{`{"kind": "missing", "subjects": ["six"], "detail": "a needs six.\ns3cret"}`, "has the package six.", 1},
 		{`{"kind": "unknown"}`, "the builder exited with code 1", 2},
 		{`{"kind": `, "the builder exited with code 1", 2},
 	} {
@@ -237,6 +262,8 @@ func TestEnvironment_ReportsFailuresAndNotes(t *testing.T) {
 		require.ErrorContains(t, retry(), c.want)
 		require.Equal(t, c.builds, f.count()-before, c.failure)
 	}
+	require.Contains(t, f.log("a"), "a needs six.")
+	require.NotContains(t, f.log("a"), "s3cret")
 	failure = ""
 	b, _, err := f.ensure("a")
 	require.NoError(t, err)

@@ -89,6 +89,7 @@ type request struct {
 	// builds means that the install command asks for a built environment with the framework.
 	builds    bool
 	framework environment.Framework
+	inferred  []string // as in environment.Frozen
 
 	id     string // of the bundle
 	keyed  bool   // id includes the architecture

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"io"
+	"strings"
 	"sync/atomic"
 	"time"
 
@@ -76,7 +77,7 @@ func (i *Installer) install(ctx context.Context, op *run, r *request) error {
 		return errCannotBuild(&r.host)
 	case err != nil:
 	case result != transfer.InstallResult{}:
-		return failureOf(r, &job, result, &settings)
+		return failureOf(r, &job, result, &settings, log)
 	case b.ID == "":
 		err = errors.New("the agent has sent no files")
 	default:
@@ -153,11 +154,16 @@ func (i *Installer) describe(r *request, s *Settings) (job transfer.Install, err
 }
 
 // failureOf prefers a limit that was reached to the builder's explanation, which is then only a consequence.
-func failureOf(r *request, job *transfer.Install, result transfer.InstallResult, s *Settings) error {
+// It logs the detail of that explanation.
+func failureOf(r *request, job *transfer.Install, result transfer.InstallResult, s *Settings, log *liveLog) error {
 	if !r.builds || result.TimedOut || result.TooLarge || result.OutOfMemory {
 		return msg.Error(explain(job, result), errCommand)
 	}
-	switch failure, ok := environment.ReadFailure(result.Failure, s.mask()); {
+	failure, ok := environment.ReadFailure(result.Failure, s.mask())
+	for line := range strings.Lines(failure.Detail) {
+		log.output(strings.TrimSuffix(line, "\n"))
+	}
+	switch {
 	case !ok:
 		return msg.Error(msg.New("The environment could not be built: the builder exited with code %d. Check its "+
 			"output in the log, correct the dependency files, and deploy again.", result.ExitCode), errCommand)

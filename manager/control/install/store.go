@@ -30,7 +30,7 @@ func (i *Installer) store(ctx context.Context, r *request, s *transfer.Stream, l
 	}
 	b.Environment = r.result
 	if b.Environment.Architecture = r.host.architecture; listed {
-		list.Architecture = r.host.architecture
+		list.Architecture, list.Inferred = r.host.architecture, r.inferred
 		list.Mask(settings.mask())
 		err = i.cfg.Bundles.PutPackages(ctx, &b, &list)
 	}
