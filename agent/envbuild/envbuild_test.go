@@ -66,6 +66,19 @@ func TestTokensStayOutOfResults(t *testing.T) {
 	require.Equal(t, "https://git.example/a.tar.gz?private_token=&sha=v1", remote.String())
 }
 
+func TestImportedDependencyOfAnIndexPackage(t *testing.T) {
+	installed := environment.Frozen{Packages: []environment.Package{{Ecosystem: environment.Python, Name: "lab-core"}}}
+	p := python{builder: &builder{frozen: installed}, skipped: []string{"lab_core", "nosuch"}}
+	p.conda.channels = []*channel{{index: index{}}}
+	p.Plan.Requirements = []environment.Requirement{
+		{Ecosystem: environment.Python, Name: "lab-core", Origin: environment.FromCode}}
+	require.Len(t, p.applicable(t.Context()), 1)
+	p.Previous, p.KeepAll = &installed, true
+	require.Empty(t, p.applicable(t.Context()), "the solver must not choose its version")
+	p.noteSkipped()
+	require.Equal(t, []string{"nosuch"}, p.frozen.Notes[0].Subjects)
+}
+
 func TestWheelsOf(t *testing.T) {
 	page := `<a href="a-1.0-cp39-cp39-manylinux2014_` + machine + `.whl#sha256=1">
 		<a href="a-1.0-cp310-cp310-win_amd64.whl"> <a href="a-1.0-cp311-cp311-musllinux_1_1_` + machine + `.whl">

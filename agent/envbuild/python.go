@@ -24,6 +24,8 @@ type python struct {
 	requirements []*requirement
 	// conflict is what the solver has found between the requirements themselves. It is reported if uv fails, too.
 	conflict *failure
+	// skipped has the names from the code that have no usable binary.
+	skipped []string
 	// unreachable has the indexes that have failed once.
 	unreachable sync.Map
 }
@@ -65,18 +67,37 @@ func (b *builder) buildPython(ctx context.Context) error {
 	if err := p.complete(ctx); err != nil {
 		return err
 	}
+	p.noteSkipped()
 	return p.exportImportPaths()
+}
+
+// noteSkipped omits the packages that uv has installed for a declared one.
+func (p *python) noteSkipped() {
+	installed := func(name string) bool { return hasProject(p.frozen.Packages, name) }
+	p.note(environment.SkippedPackage, slices.DeleteFunc(p.skipped, installed)...)
 }
 
 // applicable returns the plan's requirements whose markers hold, with their sources.
 func (p *python) applicable(ctx context.Context) (list []*requirement) {
 	version := p.fullVersion()
 	for _, r := range p.builder.requirements(environment.Python) {
-		if markerHolds(r.Marker, version, "") {
+		if markerHolds(r.Marker, version, "") && !p.comesAgain(r) {
 			list = append(list, &requirement{r, p.binaryFor(ctx, r)})
 		}
 	}
 	return list
+}
+
+// comesAgain reports whether the code names a package that a declared one has brought from an index, and still does.
+// Its Conda binary could have another version.
+func (p *python) comesAgain(r environment.Requirement) bool {
+	return r.Origin == environment.FromCode && p.KeepAll && hasProject(p.previous(environment.Python), r.Name)
+}
+
+func hasProject(list []environment.Package, name string) bool {
+	return slices.ContainsFunc(list, func(p environment.Package) bool {
+		return p.Ecosystem == environment.Python && p.Name == pythonName(name)
+	})
 }
 
 // binaryFor returns the Conda package that can stand for a requirement, or "".
@@ -117,20 +138,18 @@ func (p *python) installBinaries(ctx context.Context) error {
 	if err != nil {
 		return p.explain(ctx, err)
 	}
-	var skipped []string
 	_, optional := p.condaSpecs()
 	for _, spec := range optional {
 		if _, ok := s.find(specName(spec)); !ok && p.Plan.Language == environment.Python {
-			skipped = append(skipped, specName(spec))
+			p.skipped = append(p.skipped, specName(spec))
 		}
 	}
 	p.requirements = slices.DeleteFunc(p.requirements, func(r *requirement) bool {
 		if r.optional() && r.conda == "" {
-			skipped = append(skipped, r.Name)
+			p.skipped = append(p.skipped, r.Name)
 		}
 		return r.optional() && r.conda == ""
 	})
-	p.note(environment.SkippedPackage, skipped...)
 	interpreter, _ := s.find("python")
 	p.version = interpreter.Version
 	p.omitOverridden(ctx, s)
