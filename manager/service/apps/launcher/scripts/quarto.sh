@@ -1,3 +1,4 @@
+# shellcheck shell=sh
 if [ "$PWD" = / ]; then
   cd "$(mktemp -d)" && MAIN_FILE=index.qmd
   printf "%s\n" --- "server: shiny" "engine: knitr" --- "This app has no code yet. Deploy a folder to it." > index.qmd
