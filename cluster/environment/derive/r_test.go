@@ -95,6 +95,11 @@ var rDeclarationExamples = []example{{
 		assert.False(t, r.Unnamed)
 	},
 }, {
+	name: "outdated manifest",
+	files: files{"app.R": "library(DT)", "manifest.json": `{"platform": "3.5.0", "metadata": {"appmode": "shiny"},
+		"packages": {"DT": {"Source": "CRAN", "description": {"Version": "0.4"}}}}`},
+	packages: "DT?", warnings: []string{"manifest.json: Not used, because it is for R 3.5.0"},
+}, {
 	name: "showcase",
 	files: files{"DESCRIPTION": "Title: Demo\nDisplayMode: Showcase", "manifest.json": `{"icons": []}`,
 		"app.R": "DT::x"},

@@ -155,12 +155,21 @@ func (p *planner) parseManifest(file string) (m manifest, ok bool) {
 	return m, ok
 }
 
+// oldestManifestR does not apply to lock files: a manifest is a by-product of publishing, and often stays behind.
+const oldestManifestR = "3.6"
+
 func (p *planner) readRManifest(file string) bool {
 	m, ok := p.parseManifest(file)
 	if !ok || len(m.Packages) == 0 && m.Python.Version != "" {
 		return false
 	}
 	at := position{file: file}
+	if interpreterVersion.MatchString(m.Platform) && series(m.Platform).meets("<"+oldestManifestR) {
+		p.settled[file] = true
+		p.warn(at, msg.New("Not used, because it is for R %s, whose packages can rarely be built today. The app gets "+
+			"newer versions of R and its packages. To keep the old ones, deploy your own image.", m.Platform))
+		return false
+	}
 	p.use(file)
 	if m.Platform != "" {
 		p.pin(at, environment.R, m.Platform)
