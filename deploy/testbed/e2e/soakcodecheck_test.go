@@ -34,7 +34,8 @@ func TestSoakCodeCheck_Shiny(t *testing.T) {
 		codeCase{"syntax", "x <- (1 +)", `server\.R:2:10: unexpected '\)'\. Correct the syntax`},
 		codeCase{"observer", `observe(stop("boom"))`, "boom.*set a heartbeat URL"},
 		codeCase{"only output", "output$o <- renderText(nope::f())", "Add the package nope"},
-		codeCase{"exit with the session", "session$onSessionEnded(stopApp)", `stopApp\(\)`},
+		codeCase{"exit with the session", `session$onSessionEnded(function() quit("no"))`, `quit\(\)`},
+		codeCase{"stopApp with the session", "session$onSessionEnded(stopApp)", ""},
 		codeCase{"timer", "observe(invalidateLater(10))", ""},
 		codeCase{"rejected user", "session$close()", ""})
 
@@ -47,7 +48,7 @@ func TestSoakCodeCheck_Shiny(t *testing.T) {
 
 	f = shinyFolder(t, k, "Per user")
 	f.fields["instances"] = "per user"
-	f.deploy("ui.R", "fluidPage()", "server.R", shinyServer("session$onSessionEnded(stopApp)"))
+	f.deploy("ui.R", "fluidPage()", "server.R", shinyServer(`session$onSessionEnded(function() quit("no"))`))
 	f.tryCode("server.R", shinyServer, codeCase{"per user", "library(absent)", "Add the package absent"})
 }
 

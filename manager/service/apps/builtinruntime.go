@@ -27,7 +27,7 @@ var builtInRuntimes = sync.OnceValue(func() []BuiltIn {
 		})
 	shiny := rRuntime("shiny", "5b1f6c1e-7a52-4c0b-9d41-000000000001", "A Shiny app written in R.", "r:shiny",
 		spec.Spec{Title: "Shiny", Repository: "rocker/shiny", Tag: "4.4.2", Port: 3838, MainFile: "app.R",
-			Command: launcher.R("shiny.R")})
+			Command: launcher.R("keep.R", "shiny.R")})
 	jupyter := runtime("jupyter", "a95e4c38-07f1-4d62-8cb9-000000000009",
 		"A folder of notebooks, with a temporary copy for each user.", environment.Framework{"python:jupyterlab"},
 		spec.Spec{
@@ -90,7 +90,7 @@ func otherRRuntimes() []BuiltIn {
 				Entrypoint: "env", Command: launcher.R("plumber.R")}), // the image's entrypoint starts an example
 		rRuntime("rmarkdown", "29be70d6-4c1a-4583-9e6f-000000000017", "An R Markdown document with a Shiny runtime.",
 			"r:rmarkdown r:shiny conda:pandoc", spec.Spec{Title: "R Markdown with Shiny", Repository: "rocker/shiny",
-				Tag: "4.4.2", Port: 3838, MainFile: "index.Rmd", Command: launcher.R("rmarkdown.R")}),
+				Tag: "4.4.2", Port: 3838, MainFile: "index.Rmd", Command: launcher.R("keep.R", "rmarkdown.R")}),
 		rRuntime("quarto", "c7043f8b-95de-42a6-b081-000000000018", "A Quarto document with a Shiny server.",
 			"r:rmarkdown r:shiny python:shiny python:ipykernel python:nbclient python:pyyaml conda:quarto",
 			spec.Spec{Title: "Quarto with Shiny", Repository: "rocker/verse", Tag: "4.4.2", Port: 3838,

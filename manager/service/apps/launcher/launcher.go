@@ -20,11 +20,10 @@ func Python(names ...string) string {
 	return "python3 -c " + quoted(append([]string{"common.py"}, names...))
 }
 
-// R returns a command that runs a script. The shell passes it in a variable, because Rscript splits and limits the text
-// of -e.
-func R(name string) string {
-	return `sh -c 'LAUNCHER=$0 exec Rscript -e "eval(parse(text = Sys.getenv(\"LAUNCHER\")))"' ` +
-		quoted([]string{name})
+// R returns a command that runs the named scripts. The shell passes them in a variable, because Rscript splits and
+// limits the text of -e.
+func R(names ...string) string {
+	return `sh -c 'LAUNCHER=$0 exec Rscript -e "eval(parse(text = Sys.getenv(\"LAUNCHER\")))"' ` + quoted(names)
 }
 
 // Shell returns a command that runs a script.
