@@ -31,6 +31,7 @@ func TestSoakRuntimes(t *testing.T) {
 		{"flask-dash", "flask", countMice, nil},
 		{"fastapi", "fastapi", countMice, nil},
 		{"dash", "dash", countMice, nil},
+		{"dash-pages", "dash", countMice, nil},
 		{"streamlit", "streamlit", countMice, nil},
 		{"shiny-python", "shiny-python", countMice, nil},
 		{"gradio", "gradio", countMice, nil},
