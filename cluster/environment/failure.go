@@ -57,7 +57,8 @@ func (f *Failure) Text() msg.Text {
 	subjects := strings.Join(f.Subjects, ", ")
 	switch f.Kind {
 	case MissingPackage:
-		return msg.New("No repository has the package %s. Correct its name or version, and deploy again.", subjects)
+		return msg.New("No repository has the package %s. Correct its name or version, and deploy again. If both "+
+			"are correct, ask an administrator to check the package mirrors.", subjects)
 	case Conflict:
 		return msg.New("These requirements conflict with each other or with their dependencies: %s. Change or "+
 			"remove their versions, and deploy again.", subjects)
