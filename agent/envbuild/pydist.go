@@ -5,6 +5,7 @@ import (
 	"cmp"
 	"encoding/json"
 	"errors"
+	"fmt"
 	"io/fs"
 	"os"
 	"path/filepath"
@@ -112,6 +113,56 @@ func forgetBuildPaths(dists map[string]distribution) error {
 	return nil
 }
 
+// plainVersion matches the versions that Conda and Python write in the same way.
+var plainVersion = regexp.MustCompile(`^\d+(\.\d+)*$`)
+
+// correctVersions repairs the Conda packages whose Python metadata says 0.0.0, because they were built without their
+// Git tags. Otherwise uv would replace them, and programs that check their version, such as Quarto, would refuse them.
+func correctVersions(dists map[string]distribution, installed solution) error {
+	for name, d := range dists {
+		conda := pythonName(cmp.Or(renamed(name), name))
+		i := slices.IndexFunc(installed, func(r record) bool { return pythonName(r.Name) == conda })
+		if i < 0 || d.version != "0.0.0" || !strings.HasSuffix(d.dir, "-0.0.0.dist-info") {
+			continue
+		}
+		if version := installed[i].Version; version != d.version && plainVersion.MatchString(version) {
+			if err := d.setVersion(version); err != nil {
+				return fmt.Errorf("correcting the version of %s: %w", name, err)
+			}
+		}
+	}
+	return nil
+}
+
+var metadataHash = regexp.MustCompile(`(?m)(\.dist-info/METADATA),[^\r\n]*`)
+
+// setVersion changes the version in the metadata, and in the name of its directory.
+func (d distribution) setVersion(version string) error {
+	dir := strings.TrimSuffix(d.dir, d.version+".dist-info") + version + ".dist-info"
+	err := editFile(filepath.Join(d.dir, "METADATA"), func(text string) string {
+		return strings.Replace(text, "\nVersion: "+d.version, "\nVersion: "+version, 1)
+	})
+	if err != nil {
+		return err
+	}
+	err = editFile(filepath.Join(d.dir, "RECORD"), func(text string) string {
+		text = strings.ReplaceAll(text, filepath.Base(d.dir)+"/", filepath.Base(dir)+"/")
+		return metadataHash.ReplaceAllString(text, "$1,,")
+	})
+	if err != nil && !errors.Is(err, fs.ErrNotExist) {
+		return err
+	}
+	return os.Rename(d.dir, dir)
+}
+
+func editFile(file string, edit func(string) string) error {
+	content, err := os.ReadFile(file)
+	if err != nil {
+		return err
+	}
+	return writeFile(file, []byte(edit(string(content))), 0o644)
+}
+
 func (d distribution) fromUV() bool {
 	installer, _ := os.ReadFile(filepath.Join(d.dir, "INSTALLER"))
 	return strings.TrimSpace(string(installer)) == "uv"
@@ -176,13 +227,9 @@ func dropFromRecord(dir, name string) error {
 	if os.Remove(filepath.Join(dir, name)) != nil {
 		return nil // most packages do not have it
 	}
-	file := filepath.Join(dir, "RECORD")
-	content, err := os.ReadFile(file)
-	if err != nil {
-		return err
-	}
-	lines := slices.DeleteFunc(strings.SplitAfter(string(content), "\n"), func(line string) bool {
-		return strings.HasPrefix(line, filepath.Base(dir)+"/"+name+",")
+	return editFile(filepath.Join(dir, "RECORD"), func(text string) string {
+		return strings.Join(slices.DeleteFunc(strings.SplitAfter(text, "\n"), func(line string) bool {
+			return strings.HasPrefix(line, filepath.Base(dir)+"/"+name+",")
+		}), "")
 	})
-	return writeFile(file, []byte(strings.Join(lines, "")), 0o644)
 }

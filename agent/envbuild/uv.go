@@ -39,6 +39,9 @@ type uvRun struct {
 
 // complete verifies every declared requirement with uv, which installs those that Conda has not satisfied.
 func (p *python) complete(ctx context.Context) error {
+	if err := correctVersions(p.distributions(), p.conda.installed); err != nil {
+		return err
+	}
 	before := p.distributions()
 	if err := forgetBuildPaths(before); err != nil {
 		return err

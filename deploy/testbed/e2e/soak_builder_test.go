@@ -295,6 +295,13 @@ func TestSoakBuilder_OldPinSelectsInterpreter(t *testing.T) {
 		Subjects: []string{"Python 3.12", "Python " + r.frozen.Version}}}, r.frozen.Notes)
 }
 
+// TestSoakBuilder_MetadataWithoutVersion uses a Conda package whose own metadata has the version 0.0.0.
+func TestSoakBuilder_MetadataWithoutVersion(t *testing.T) {
+	r := newBuildBench(t).build(pythonBuild(environment.Requirement{Name: "shiny", Version: "1.4.0"}))
+	require.Equal(t, []string{"1.4.0", "conda-forge"}, r.has("shiny"))
+	require.Equal(t, "1.4.0", r.run("python", "-c", "import importlib.metadata as m; print(m.version('shiny'))"))
+}
+
 func TestSoakBuilder_PackageFailures(t *testing.T) {
 	b := newBuildBench(t)
 	b.addWheel("labbase", "1.0")
