@@ -19,7 +19,8 @@ import (
 // frees the disk space of its environment.
 func TestSoakRuntimes(t *testing.T) {
 	m := mirror.Start(t)
-	// An empty stand-in, for copies of conda-forge that lack this package. Only marimo's editor uses it.
+	// An empty stand-in, for copies of conda-forge that lack this package. Only marimo's editor uses it. The app
+	// must declare it, because Kiosc searches Bioconda only for declared packages.
 	m.AddConda("bioconda", mirror.Package{Name: "loro", Version: "1.10.0"})
 	for _, app := range []struct {
 		folder, runtime string
@@ -37,7 +38,7 @@ func TestSoakRuntimes(t *testing.T) {
 		{"gradio", "gradio", countMice, nil},
 		{"panel", "panel", countMice, nil},
 		{"voila", "voila", countMiceInVoila, nil},
-		{"marimo", "marimo", countMiceInMarimo, nil},
+		{"marimo", "marimo", countMiceInMarimo, []string{"environment.yml", "dependencies: [loro]"}},
 		{"jupyter", "jupyter", countMiceInJupyter, nil},
 		{"plumber", "plumber", countMice, nil},
 		{"golem", "shiny", countMice, nil},
