@@ -12,8 +12,10 @@ code <- sub("#.*", "", readLines(main, warn = FALSE), useBytes = TRUE)
 mentions <- function(text) any(grepl(text, code, fixed = TRUE, useBytes = TRUE))
 if (is_function || in_package && mentions(package) && !mentions("load_all(")) {
   .libPaths(c(tempdir(), .libPaths()))
-  install.packages(root, tempdir(), repos = NULL, type = "source",
-    INSTALL_opts = c("--no-byte-compile", "--no-docs", "--no-test-load"))
+  # A built environment disables install.packages().
+  status <- tools::Rcmd(c("INSTALL --no-byte-compile --no-docs --no-test-load -l", shQuote(c(tempdir(), root))),
+    env = paste0("R_LIBS=", shQuote(paste(.libPaths(), collapse = ":"))))
+  if (status != 0) stop("The package ", package, " cannot be installed. Correct the error above.", call. = FALSE)
 }
 
 app <- if (is_function) {
