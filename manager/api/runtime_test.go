@@ -17,7 +17,7 @@ func TestRuntimes_AreListedAndValidated(t *testing.T) {
 	require.Equal(t, 200, s.as("owner").send("PUT", update, `{"title":"Flask app"}`).status)
 	var list []client.Runtime
 	s.as("guest").get("/containertemplates/api/runtimes/"+s.Project, &list)
-	require.Len(t, list, 7)
+	require.Len(t, list, 16)
 	require.Equal(t, []string{"flask-app", "project", "app.py import flask"},
 		[]string{list[0].Name, list[0].Scope, *list[0].Template.Detect})
 

@@ -77,6 +77,8 @@ func TestDeployPlan_DryRunEqualsTheDeployment(t *testing.T) {
 	require.Equal(t, dry.Dependencies, done.Dependencies)
 	require.Contains(t, strings.Join(done.Warnings, "\n"), "absent")
 	require.Regexp(t, `NAME +VERSION.*\nsix \[2J +1.17 +conda +forge`, s.ok("container", "packages", *done.Container))
+	require.Regexp(t, `(?m)^six`, s.ok("container", "packages", *done.Container, "--quiet"))
+	require.NotContains(t, s.ok("container", "packages", *done.Container, "--quiet"), "\x1b")
 	require.Contains(t, s.refused(1, "container", "packages", *done.Container, "9"), "revision")
 
 	_, stderr, code = s.deploy(installs, dir, "--update-packages")

@@ -34,6 +34,7 @@ var quietOutputs = map[string]quietOutput{
 	"container import":          quietUUIDs,
 	"container instances":       quietUUIDs,
 	"container ls":              quietUUIDs,
+	"container packages":        {noun: "names", field: "packages.name"},
 	"container public-versions": {noun: "UUIDs", field: "version"},
 	"container publish":         {noun: "UUIDs", field: "sodar_uuid", excludes: "dry-run"},
 	"container versions":        quietUUIDs,

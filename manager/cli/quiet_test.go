@@ -74,6 +74,7 @@ func TestQuiet_PrintsOnlyIdentifiers(t *testing.T) {
 	created(words("container publish App v1"), "container versions App", uuid)
 	created(importing(nil)(s), "container versions --project Mice", uuid)
 	created(deploying("", "--title", "Code")(s), "container ls Mice", uuid)
+	require.Empty(t, s.ok(quiet(words("container packages App")...)...), "the app has no packages")
 	s.ok(words("image-allow-list set nginx")...)
 	s.hosts.Put(managertest.Host, s.Volume("data"), []byte("files"))
 	for _, c := range [][2]string{

@@ -103,7 +103,8 @@ func (m *bench) withMicromamba(version string) {
 func (m *bench) withKiosc() string {
 	round := &roundTB{B: m.B}
 	defer round.end()
-	k, dir := testbed.Start(round, m.mirror.Settings()...), m.TempDir()
+	// The archived base image would count as growth of the store.
+	k, dir := testbed.Start(round, append(m.mirror.Settings(), "KIOSC_IMAGE_ARCHIVE=false")...), m.TempDir()
 	m.awaitHost(k)
 	memory := k.Memory()
 	out := m.deploy(k, dir, "first", "tidyverse")
