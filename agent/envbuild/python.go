@@ -234,7 +234,7 @@ func (p *python) solveWithout(ctx context.Context, u *unsolvable) (solution, err
 		}
 	}
 	if len(names) > 1 && slices.ContainsFunc(names, u.isDependency) {
-		p.conflict = fail(environment.Conflict, u.text, subjects...)
+		p.conflict = fail(environment.BinaryConflict, u.text, subjects...)
 	}
 	s, dropped, err := p.solveMost(ctx, ranks[0], ranks[1:]...)
 	for _, r := range p.requirements {

@@ -15,6 +15,8 @@ const (
 	Conflict       FailureKind = "conflict"
 	HashMismatch   FailureKind = "hash"
 	CompileError   FailureKind = "compile"
+	// BinaryConflict is between Conda binaries that the Python index could not replace. The pins may be correct.
+	BinaryConflict FailureKind = "binary-conflict"
 	// NoInterpreter has a subject such as "Python 3.4".
 	NoInterpreter FailureKind = "interpreter"
 	// NeedsOtherR has three subjects: a package, the range of R that it accepts, and the version of R.
@@ -62,6 +64,10 @@ func (f *Failure) Text() msg.Text {
 	case Conflict:
 		return msg.New("These requirements conflict with each other or with their dependencies: %s. Change or "+
 			"remove their versions, and deploy again.", subjects)
+	case BinaryConflict:
+		return msg.New("The Conda binaries of these requirements conflict, and the Python index did not provide them: "+
+			"%s. Change or remove their versions. If they work on your computer, ask an administrator to check %s.",
+			subjects, PythonIndexSetting)
 	case HashMismatch:
 		return msg.New("The download of %s does not match the hash in the dependency file. Create the file again, "+
 			"or ask an administrator to check the mirror.", subjects)
@@ -135,8 +141,11 @@ type Note struct {
 	Subjects []string `json:"subjects,omitempty"`
 }
 
+// Omits reports whether the subjects are packages that the code names and the environment lacks.
+func (n Note) Omits() bool { return n.Kind == SkippedPackage || n.Kind == UnusablePackage }
+
 // Text is empty for an unknown kind.
-func (n *Note) Text() msg.Text {
+func (n Note) Text() msg.Text {
 	subjects := strings.Join(n.Subjects, ", ")
 	switch {
 	case n.Kind == SkippedPackage:
@@ -148,7 +157,7 @@ func (n *Note) Text() msg.Text {
 	case n.Kind == ChangedVersions:
 		return msg.New("These packages have changed their version: %s.", subjects)
 	case n.Kind == OtherInterpreter && len(n.Subjects) == 2:
-		return msg.New("%s or its binaries of the required packages are not available, so the environment has %s.",
+		return msg.New("%s is unavailable or lacks binaries of the required packages, so the environment has %s.",
 			n.Subjects[0], n.Subjects[1])
 	}
 	return ""

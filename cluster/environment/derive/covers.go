@@ -22,8 +22,7 @@ func Covers(list *environment.Frozen, plan *environment.Plan) bool {
 	}
 	// Only a build removes the warning about a name that the code has lost.
 	return !slices.ContainsFunc(list.Notes, func(n environment.Note) bool {
-		return (n.Kind == environment.SkippedPackage || n.Kind == environment.UnusablePackage) &&
-			slices.ContainsFunc(n.Subjects, func(name string) bool { return !slices.Contains(named, name) })
+		return n.Omits() && slices.ContainsFunc(n.Subjects, func(name string) bool { return !slices.Contains(named, name) })
 	})
 }
 

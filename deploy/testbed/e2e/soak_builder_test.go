@@ -318,6 +318,7 @@ func TestSoakBuilder_PackageFailures(t *testing.T) {
 	b.fails(old, environment.NoInterpreter, "Python 3.99")
 	b.fails(pythonBuild(conda("labnone", "")), environment.MissingPackage, "labnone")
 	b.fails(pythonBuild(conda("flask", "2.0.3"), conda("werkzeug", "1.0.1")), environment.Conflict, "flask", "werkzeug")
+	b.fails(pythonBuild(pin("flask", "2.0.3"), pin("werkzeug", "1.0.1")), environment.BinaryConflict, "flask", "werkzeug")
 	b.fails(pythonBuild(pin("labbase", "3.0")), environment.MissingPackage, "labbase==3.0")
 	b.fails(pythonBuild(pin("labbase", "1.0"), pin("labgreet", "1.0")), environment.Conflict,
 		"labbase==1.0, labgreet==1.0")

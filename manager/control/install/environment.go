@@ -62,6 +62,15 @@ func (i *Installer) suffices(ctx context.Context, r *request, plan *environment.
 	return ok && derive.Covers(&list, plan)
 }
 
+// needsAnotherTry reports whether a build before this deployment has skipped a package. The repository may have it now.
+func (i *Installer) needsAnotherTry(ctx context.Context, r *request, b *state.Bundle) bool {
+	if !r.builds || b.At.After(r.revision.Time) && b.At.After(r.container.Deployment.At) {
+		return false
+	}
+	list, ok, _ := i.cfg.Bundles.Frozen(ctx, b) // without the list, the files can still be used
+	return ok && slices.ContainsFunc(list.Notes, environment.Note.Omits)
+}
+
 func (i *Installer) plan(ctx context.Context, r *request) (environment.Plan, error) {
 	code, index, err := i.code(ctx, r.in)
 	if err != nil {

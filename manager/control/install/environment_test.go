@@ -157,6 +157,27 @@ func TestEnvironment_ChangedImportsInstallOnlyWhatIsMissing(t *testing.T) {
 	}
 }
 
+func TestEnvironment_LaterDeploymentRetriesSkippedPackages(t *testing.T) {
+	f := newBuildFixture(t)
+	notes := `{"kind": "unusable", "subjects": ["xgboost"]}`
+	f.command = func(_ context.Context, r *run) transfer.InstallResult {
+		r.content["kiosc-deps/"+environment.FrozenFile] = `{"language": "python", "version": "3.12.1", "packages": [],
+			"notes": [` + notes + `]}`
+		return transfer.InstallResult{}
+	}
+	code := func(s *spec.Spec) { s.MainFile, s.Bundle = "app.py", f.upload("p1", "app.py", "import xgboost") }
+	f.create("p1", "outage", "", built, code)
+	incomplete := f.start("outage", image)
+
+	notes = ""
+	f.create("p1", "later", "", built, code)
+	complete := f.start("later", image)
+	require.NotEqual(t, incomplete, complete)
+	f.create("p1", "third", "", built, code)
+	require.Equal(t, complete, f.start("third", image))
+	require.Equal(t, 2, f.count())
+}
+
 func TestEnvironment_IsKeyedByArchitecture(t *testing.T) {
 	f := newBuildFixture(t)
 	f.setHost("n2", "arm64")

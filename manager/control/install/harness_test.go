@@ -232,7 +232,9 @@ func (f *fixture) create(project, id, lock string, change ...func(*spec.Spec)) {
 	for _, one := range change {
 		one(&s)
 	}
-	f.do(&state.ContainerCreated{Container: state.FlatContainer{ID: id, Project: project, Spec: s}, User: "ana"})
+	now := time.Now()
+	f.do(&state.ContainerCreated{User: "ana",
+		Container: state.FlatContainer{ID: id, Project: project, Spec: s, CreatedAt: now, ModifiedAt: now}})
 	f.do(&state.ActionRequested{Container: id, Action: state.Start, Time: time.Now()})
 }
 

@@ -198,9 +198,9 @@ func (i *Installer) obtain(ctx context.Context, r *request) (state.Bundle, error
 			return b, err
 		case !r.keyed && (stored && !r.host.fits(&b) || !stored && r.host.mixed()):
 			r.keyByArchitecture() // a site with one architecture keeps the IDs of earlier releases
-		case complete:
+		case complete && !i.needsAnotherTry(ctx, r, &b):
 			return b, nil
-		case stored: // its files are lost, and a published version must not get other ones under its ID
+		case stored: // it lacks files or packages, and a published version must not get other ones under its ID
 			r.id = digest("after %s", r.id)
 		case r.builds && r.host.architecture == "":
 			return b, errCannotBuild(&r.host)
