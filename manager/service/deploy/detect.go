@@ -33,7 +33,8 @@ func (s *survey) detect(index bundle.Index) verdict {
 		return verdict{candidates: s.candidates(top)}
 	case len(apps) == 0:
 		return s.withoutApp(index, top)
-	case isFallback && top[0].Priority >= renderedPriority: // a website, with an app in a subfolder
+	case isFallback && (top[0].Priority >= renderedPriority || isExample(apps[0].Folder)):
+		// A website with an app in a subfolder, or notebooks or reports with an example
 		return verdict{candidates: s.candidates(slices.Concat(apps, top))}
 	}
 	v := verdict{candidates: s.candidates(apps), others: s.candidates(others)}
@@ -44,6 +45,12 @@ func (s *survey) detect(index bundle.Index) verdict {
 		}
 	}
 	return v
+}
+
+func isExample(folder string) bool {
+	return slices.ContainsFunc(strings.Split(strings.ToLower(folder), "/"), func(name string) bool {
+		return slices.Contains([]string{"example", "demo", "sample", "tutorial"}, strings.TrimSuffix(name, "s"))
+	})
 }
 
 // detectFile finds the runtime for a main file that the user has chosen.

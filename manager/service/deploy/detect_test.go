@@ -122,6 +122,8 @@ var detectedFolders = map[string][][]string{
 	"ask streamlit:tools/app.py streamlit:manage.py": {{"manage.py", "tools/app.py" + asStreamlit}},
 	"ask streamlit:ui.py streamlit:app.py":           {{"app.py=from ui import show\nshow()", "ui.py" + asHelper}},
 	"ask shiny:demo/app.R static:index.html":         {{"index.html", "demo/app.R"}},
+	"ask dash:examples/a/app.py jupyter:":            {{"a.ipynb", "examples/a/app.py" + asDash}},
+	"ask shiny:Demo/app.R static:r.html":             {{"r.html", "Demo/app.R"}},
 	"ask voila:a.ipynb voila:b.ipynb":                {{"a.ipynb", "b.ipynb", "environment.yml=- voila"}},
 	"ask static:index.html": {{"index.html", "manage.py"}, {"index.html", "web/views.py=from django.http import A"},
 		{"index.html", "index.php"}},
