@@ -45,6 +45,13 @@ func TestEveryRouteIsDescribed(t *testing.T) {
 	t.Logf("%d operations are described", operations)
 }
 
+func TestOpenAPI_RequiresNoOptionalDeployField(t *testing.T) {
+	op := describedAPI(t, newSite(t)).Paths.Value("/containers/api/deploy/{project}").Post
+	fields := op.RequestBody.Value.Content.Get("application/json").Schema.Value.Properties
+	require.Empty(t, fields["settings"].Value.Required)
+	require.Equal(t, []string{"files"}, fields["folder"].Value.AnyOf[0].Value.Required)
+}
+
 func countQueries(op *openapi3.Operation) (n int) {
 	for _, p := range op.Parameters {
 		if p.Value.In == "query" {

@@ -159,7 +159,10 @@ func capital(name string) string {
 // properties are the fields of a struct, with those of the structs in it that have no name of their own there.
 func (s *schemas) properties(t reflect.Type) (properties object, required []string) {
 	if isSpec(t) {
-		return s.specProperties()
+		if properties, required = s.specProperties(); t == reflect.TypeFor[client.SpecInput]() {
+			required = nil // a request names only the settings that it changes
+		}
+		return properties, required
 	}
 	properties = make(object)
 	for f := range t.Fields() {
@@ -173,9 +176,12 @@ func (s *schemas) properties(t reflect.Type) (properties object, required []stri
 			continue
 		}
 		properties[tag] = s.typed(f.Type)
-		if !slices.Contains(strings.Split(options, ","), "omitempty") {
+		if !slices.ContainsFunc(strings.Split(options, ","), omits) {
 			required = append(required, tag)
 		}
 	}
 	return properties, required
 }
+
+// omits reports whether an option of a JSON tag makes the field optional.
+func omits(option string) bool { return option == "omitempty" || option == "omitzero" }
