@@ -13,6 +13,7 @@ import (
 	"kiosc/manager/api"
 	"kiosc/manager/external/tracing"
 	"kiosc/manager/locale"
+	"kiosc/manager/rsconnect"
 	"kiosc/manager/web/acme"
 	"kiosc/manager/web/adminsocket"
 	"kiosc/manager/web/compress"
@@ -163,6 +164,7 @@ func (m *Manager) front() (*fiber.App, *proxy.Server, error) {
 	app := fiber.New(config)
 	app.Use(compress.Answers)
 	m.api.Register(app)
+	rsconnect.New(m.service, rsconnect.Options{Logger: m.cfg.Logger, Site: options.Site}).Register(app)
 	ui.Register(app)
 	app.Handler() // builds the routes, which Server alone would not
 	return app, proxy.New(proxy.Config{

@@ -8,6 +8,7 @@
 package incoming
 
 import (
+	"bytes"
 	"errors"
 	"io"
 	"mime"
@@ -41,7 +42,7 @@ var (
 
 // uploadPrefixes begin the paths whose handlers stream the request body. Server must serve them.
 var uploadPrefixes = []string{"/files/", "/volumes/import/", "/volumes/api/import/", "/containers/import/",
-	"/containers/api/versions/import/"}
+	"/containers/api/versions/import/", "/publish/"}
 
 // IsUpload reports whether a request target belongs to Server.
 func IsUpload(target string) bool {
@@ -86,6 +87,14 @@ func Read(c *fiber.Ctx, limit int) error {
 	}
 	c.Request().SetBodyRaw(body)
 	return nil
+}
+
+// Body streams a body of any size. Its io.EOF means that all of it has arrived.
+func Body(c *fiber.Ctx) io.Reader {
+	if !c.Request().IsBodyStream() {
+		return bytes.NewReader(c.Request().Body())
+	}
+	return whole(c)
 }
 
 // whole is the stream of the body. Its io.EOF means that all of it came.
