@@ -1,7 +1,8 @@
 // Package static is the web server of the static runtime, which runs in a container like any other app.
 //
 // Invariants:
-//   - No path or link leads outside the served directory, and hidden files are neither served nor listed.
+//   - No path or link leads outside the served directory, and hidden files are neither served nor listed. Zarr
+//     metadata is not hidden.
 //   - Links and redirects are relative, so the site works under any path prefix.
 //   - The ETag of a deployed file depends only on its content, and browsers revalidate it on every use.
 package static
@@ -88,9 +89,11 @@ func (s *site) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	}
 	name, slash := path.Join(".", path.Clean("/"+r.URL.Path)), strings.HasSuffix(r.URL.Path, "/")
 	info, ok := s.stat(name)
-	switch {
+	switch clean := !slash && s.isFile(name+".html"); {
+	case clean && (!ok || info.IsDir() && !s.isFile(name+"/index.html") && !s.isFile(name+"/index.htm")):
+		s.serveFile(w, r, name+".html")
 	case !ok || slash && !info.IsDir():
-		http.NotFound(w, r)
+		s.serveMissing(w, r)
 	case !info.IsDir():
 		s.serveFile(w, r, name)
 	case !slash && name != ".":
@@ -100,11 +103,22 @@ func (s *site) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	}
 }
 
+var zarrMetadata = []string{".zarray", ".zattrs", ".zgroup", ".zmetadata"}
+
+func (s *site) isFile(name string) bool {
+	info, ok := s.stat(name)
+	return ok && !info.IsDir()
+}
+
 // stat finds only visible directories and regular files. Opening a named pipe would block.
 func (s *site) stat(name string) (_ fs.FileInfo, ok bool) {
 	dotted := func(part string) bool { return strings.HasPrefix(part, ".") }
 	settings := name == "kiosc.yaml" || name == "kiosc.yml" // it can have secret variables
-	if settings || name != "." && slices.ContainsFunc(strings.Split(name, "/"), dotted) {
+	parts := strings.Split(name, "/")
+	if slices.Contains(zarrMetadata, path.Base(name)) {
+		parts = parts[:len(parts)-1]
+	}
+	if settings || name != "." && slices.ContainsFunc(parts, dotted) {
 		return nil, false
 	}
 	info, err := s.root.Stat(name)
@@ -137,13 +151,17 @@ func (s *site) serveFile(w http.ResponseWriter, r *http.Request, name string) {
 		return
 	}
 	defer f.Close()
-	tag, err := s.tags.of(name, f)
+	tag, isUTF8, err := s.tags.of(name, f)
 	if err != nil {
 		unreadable(w, err)
 		return
 	}
 	w.Header().Set("ETag", tag)
-	w.Header().Set("Content-Type", contentType(name, f))
+	kind := contentType(name, f)
+	if !isUTF8 { // without a label, browsers follow the byte order mark or a declaration, or detect the encoding
+		kind = strings.TrimSuffix(kind, utf8)
+	}
+	w.Header().Set("Content-Type", kind)
 	// Deployed files all have the same time, so If-Modified-Since would hide a new version.
 	http.ServeContent(w, r, name, time.Time{}, f)
 }

@@ -114,3 +114,19 @@ func TestStatic_StopsAndRefusesTheRootDirectory(t *testing.T) {
 	t.Chdir("/")
 	require.ErrorContains(t, static.Serve(ctx, "127.0.0.1:0", "", io.Discard), "set a mount path")
 }
+
+func TestStatic_ScientificSites(t *testing.T) {
+	s := serve(t, "", "z/.zarray", "{}", ".git/.zarray", "secret", "about.html", "about", "about/a.png", "",
+		"404.html", "<!doctype html><p>gone", "old.html", "Gr\xf6\xdfe", "wide.csv", "\xff\xfea\x00",
+		"late.csv", string(make([]byte, 1<<17))+"\xb5")
+	require.Equal(t, "{}", s.get("/z/.zarray").Body.String())
+	require.Contains(t, s.get("/z/").Body.String(), ".zarray")
+	require.Equal(t, 404, s.get("/.git/.zarray").Code)
+	require.Equal(t, "about", s.get("/about").Body.String())
+	missing := s.get("/z/0.0")
+	require.Equal(t, 404, missing.Code)
+	require.Equal(t, `<!doctype html><base href="./../404.html"><p>gone`, missing.Body.String())
+	for _, name := range []string{"/old.html", "/wide.csv", "/late.csv"} {
+		require.Regexp(t, `^text/\w+$`, s.get(name).Header().Get("Content-Type"), name)
+	}
+}
