@@ -76,6 +76,7 @@ type site struct {
 	root *os.Root
 	main string
 	tags tagCache
+	gzip gzipCache
 }
 
 func (s *site) ServeHTTP(w http.ResponseWriter, r *http.Request) {
@@ -162,6 +163,9 @@ func (s *site) serveFile(w http.ResponseWriter, r *http.Request, name string) {
 		kind = strings.TrimSuffix(kind, utf8)
 	}
 	w.Header().Set("Content-Type", kind)
+	if s.gzip.serve(w, r, f, tag) {
+		return
+	}
 	// Deployed files all have the same time, so If-Modified-Since would hide a new version.
 	http.ServeContent(w, r, name, time.Time{}, f)
 }

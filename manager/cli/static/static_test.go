@@ -1,12 +1,14 @@
 package static_test
 
 import (
+	"compress/gzip"
 	"context"
 	"io"
 	"net/http"
 	"net/http/httptest"
 	"os"
 	"path/filepath"
+	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -129,4 +131,29 @@ func TestStatic_ScientificSites(t *testing.T) {
 	for _, name := range []string{"/old.html", "/wide.csv", "/late.csv"} {
 		require.Regexp(t, `^text/\w+$`, s.get(name).Header().Get("Content-Type"), name)
 	}
+}
+
+func TestStatic_Compresses(t *testing.T) {
+	var text strings.Builder
+	for i := range 100_000 {
+		text.WriteRune(rune(' ' + i*i%50021))
+	}
+	s := serve(t, "", "a.js", text.String(), "a.gz", text.String())
+	get := func(path string, headers ...string) *httptest.ResponseRecorder {
+		return s.get(path, append(headers, "Accept-Encoding", "gzip")...)
+	}
+	for _, want := range []string{text.String(), text.String(), text.String() + "changed"} {
+		require.NoError(t, os.WriteFile(filepath.Join(s.dir, "a.js"), []byte(want), 0o644))
+		body, err := gzip.NewReader(get("/a.js").Body)
+		require.NoError(t, err)
+		got, err := io.ReadAll(body)
+		require.NoError(t, err)
+		require.True(t, want == string(got))
+	}
+	tag := get("/a.js").Header().Get("ETag")
+	require.Equal(t, 304, get("/a.js", "If-None-Match", tag).Code)
+	require.Equal(t, 200, s.get("/a.js", "If-None-Match", tag).Code)
+	require.Equal(t, " !", get("/a.js", "Range", "bytes=0-1").Body.String())
+	require.Empty(t, get("/a.gz").Header().Get("Content-Encoding"))
+	require.Empty(t, s.get("/a.js", "Accept-Encoding", "gzip;q=0").Header().Get("Content-Encoding"))
 }
