@@ -3,8 +3,10 @@ package static
 import (
 	"fmt"
 	"html"
+	"mime"
 	"net/http"
 	"net/url"
+	"os"
 	"path"
 	"regexp"
 	"slices"
@@ -20,9 +22,23 @@ var (
 	ownBase  = regexp.MustCompile(`(?i)<base\s[^>]*href`)
 )
 
-// serveMissing responds with the site's 404.html, if it has one.
+// fallsBack reports whether the site is a single-page app, and the request is for a page instead of an asset or data.
+func fallsBack(r *http.Request) bool {
+	enabled := slices.Contains([]string{"true", "1", "yes", "on"}, strings.ToLower(os.Getenv("SINGLE_PAGE_APP")))
+	mode, extension := r.Header.Get("Sec-Fetch-Mode"), strings.ToLower(path.Ext(r.URL.Path))
+	kind := types[extension] + mime.TypeByExtension(extension)
+	return enabled && (mode == "" || mode == "navigate") && strings.Contains(r.Header.Get("Accept"), "text/html") &&
+		(kind == "" || strings.HasPrefix(kind, "text/html")) && !strings.Contains(r.URL.Path, "/.") &&
+		!strings.Contains(r.URL.Path, ".zarr/")
+}
+
+// serveMissing responds with the start page of a single-page app, or with the site's 404.html, if it has one.
 func (s *site) serveMissing(w http.ResponseWriter, r *http.Request) {
-	for _, name := range []string{path.Join(path.Dir(s.main), "404.html"), "404.html"} {
+	pages, status := []string{path.Join(path.Dir(s.main), "404.html"), "404.html"}, http.StatusNotFound
+	if fallsBack(r) {
+		pages, status = []string{s.main, "index.html"}, http.StatusOK
+	}
+	for _, name := range pages {
 		if info, ok := s.stat(name); !ok || info.IsDir() || info.Size() > maxErrorPage {
 			continue
 		}
@@ -40,7 +56,7 @@ func (s *site) serveMissing(w http.ResponseWriter, r *http.Request) {
 		if unicode.Valid(page) {
 			w.Header().Set("Content-Type", "text/html"+utf8)
 		}
-		w.WriteHeader(http.StatusNotFound)
+		w.WriteHeader(status)
 		w.Write(page)
 		return
 	}

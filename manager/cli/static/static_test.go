@@ -157,3 +157,14 @@ func TestStatic_Compresses(t *testing.T) {
 	require.Empty(t, get("/a.gz").Header().Get("Content-Encoding"))
 	require.Empty(t, s.get("/a.js", "Accept-Encoding", "gzip;q=0").Header().Get("Content-Encoding"))
 }
+
+func TestStatic_SinglePageFallback(t *testing.T) {
+	s := serve(t, "", "index.html", "app")
+	require.Equal(t, 404, s.get("/gene/TP53", "Accept", "text/html").Code)
+	t.Setenv("SINGLE_PAGE_APP", "True")
+	page := s.get("/gene/TP53", "Accept", "text/html")
+	require.Equal(t, []any{200, `<base href="./../index.html">app`}, []any{page.Code, page.Body.String()})
+	require.Equal(t, 404, s.get("/cells/0.0", "Accept", "*/*").Code)
+	require.Equal(t, 404, s.get("/cells.zarr/0.0", "Accept", "text/html").Code)
+	require.Equal(t, 404, s.get("/data.csv", "Accept", "text/html").Code)
+}
