@@ -265,6 +265,14 @@ func (c *Client) LogHas(id, text string) (has bool) {
 	return has
 }
 
+// WaitLog waits until a line of a container's log has the text. It fails with the whole log.
+func (c *Client) WaitLog(limit time.Duration, id, text string) {
+	c.Helper()
+	wait(c.TB, limit, func() string {
+		return fmt.Sprintf("%s\nthe log above has %q", strings.Join(c.Log(id), "\n"), text)
+	}, func() bool { return c.LogHas(id, text) })
+}
+
 // LogEnds tells whether one of the last lines of a container's log has the text, however long the log is.
 func (c *Client) LogEnds(id, text string) bool {
 	c.Helper()

@@ -55,7 +55,7 @@ func TestContainersFetchSmallFiles(t *testing.T) {
 	}
 	mine := container(project, "Mine")
 	start(mine)
-	k.Wait(soon, "the command has fetched the file", func() bool { return k.LogHas(mine, link+": 200 a,b") })
+	k.WaitLog(soon, mine, link+": 200 a,b")
 	require.Equal(t, "200 a,b\n1,2\n", ask(mine, link))
 
 	status, body := k.Request(http.MethodPost, "/project/api/create",
@@ -66,7 +66,7 @@ func TestContainersFetchSmallFiles(t *testing.T) {
 	require.Equal(t, http.StatusCreated, status, string(body))
 	other := container(uuidOf(t, body), "Other")
 	start(other)
-	k.Wait(soon, "the other project's container gets nothing", func() bool { return k.LogHas(other, link+": 404") })
+	k.WaitLog(soon, other, link+": 404")
 	gateway := k.Docker("inspect", "-f", "{{range .NetworkSettings.Networks}}{{.Gateway}}{{end}}",
 		k.Containers(mine)[0])[0]
 	require.NotContains(t, ask(other, strings.Replace(link, "kiosc-web", gateway, 1)), "a,b")

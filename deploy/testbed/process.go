@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"os"
 	"os/exec"
+	"regexp"
 	"strconv"
 	"strings"
 	"sync"
@@ -145,7 +146,16 @@ func (p *process) output() string {
 	return string(raw)
 }
 
+// tail returns the end of the output after the last warnings and errors before it, which a long wait would otherwise
+// displace with debug messages.
 func (p *process) tail() string {
 	out := p.output()
-	return out[max(0, len(out)-tailSize):]
+	cut := strings.LastIndexByte(out[:max(0, len(out)-tailSize)], '\n') + 1
+	if cut == 0 {
+		return out
+	}
+	problems := strings.Join(problemLine.FindAllString(out[:cut], -1), "")
+	return problems[max(0, len(problems)-tailSize):] + "[...]\n" + out[cut:]
 }
+
+var problemLine = regexp.MustCompile(`(?m)^.*\b(WARN|ERROR)\b.*\n`)
