@@ -7,6 +7,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"net/http"
+	"net/netip"
 	"slices"
 	"sync"
 	"testing"
@@ -283,4 +284,37 @@ func TestAnAgentThatStartsAgainServesFiles(t *testing.T) {
 	o.lease(1, time.Hour)
 	require.Equal(t, "kept", string(one.ask("GET", linkTo(file)).Body))
 	require.Equal(t, 2, b.shelf.transfers(), "a cache begins empty")
+}
+
+// An agent still listens at the gateway of a removed network until it next lists the networks.
+func TestFilesAfterANetworkWasRemoved(t *testing.T) {
+	t.Parallel()
+	for name, c := range map[string]struct{ agents, poolBits int }{
+		"by another agent":     {2, 22},
+		"with the only subnet": {1, 26},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			w := newWorld(t)
+			pool := netip.PrefixFrom(ownPool().Addr(), c.poolBits)
+			var uses []func()
+			for range c.agents {
+				b := w.newFakeManager("m")
+				w.start(w.configIn(pool, "", b.addr))
+				s := b.session()
+				o := s.lead(1)
+				o.inventory()
+				o.lease(1, time.Hour)
+				uses = append(uses, func() {
+					one := o.fetcher(s, "p-"+randomHex(4))
+					got := one.ask("GET", linkTo(b.shelf.put([]byte("a,b"), one.id)))
+					require.Equal(t, "a,b", string(got.Body), got.Error)
+					o.order(one.id, 2, 1, "delete")
+					require.Equal(t, "deleted", o.done(one.id, 2).State)
+				})
+			}
+			uses[0]()
+			uses[c.agents-1]()
+		})
+	}
 }

@@ -203,8 +203,7 @@ func (w *world) identity(role pki.Role, id string, now time.Time) pki.Identity {
 // pools counts the agents of the tests.
 var pools atomic.Uint32
 
-// ownPool has room for 16 networks of one agent: what one test has just left, the next one would get, while the former's
-// agent still listens there.
+// ownPool has room for 16 networks, so that other tests do not affect which subnet an agent gets.
 func ownPool() netip.Prefix {
 	n := pools.Add(1)
 	return netip.PrefixFrom(netip.AddrFrom4([4]byte{10, byte(173 + n/64), byte(n % 64 * 4), 0}), 22)
@@ -214,9 +213,15 @@ func ownPool() netip.Prefix {
 // Docker Engine's address.
 func (w *world) config(host string, managers ...string) Config {
 	w.Helper()
+	return w.configIn(ownPool(), host, managers...)
+}
+
+// configIn is config with a given subnet pool.
+func (w *world) configIn(pool netip.Prefix, host string, managers ...string) Config {
+	w.Helper()
 	id := randomHex(6)
 	e, err := engine.Open(w.Context(), engine.Config{Host: host, ClusterID: clusterID, NodeID: id, Logger: w.logger(),
-		SubnetPool: ownPool()})
+		SubnetPool: pool})
 	require.NoError(w, err)
 	w.Cleanup(func() { e.Close() })
 	return Config{

@@ -54,6 +54,17 @@ func (e *Engine) Listening(ctx context.Context, dockerID string) ([]netip.AddrPo
 	return slices.Compact(all), nil
 }
 
+// localListeners returns the IPv4 TCP listeners in this process's network namespace, as far as they can be read.
+func localListeners() []netip.AddrPort {
+	table, err := os.Open("/proc/net/tcp")
+	if err != nil {
+		return nil
+	}
+	defer table.Close()
+	found, _ := listening(table)
+	return found
+}
+
 // listening reads a table as /proc/net/tcp has it.
 func listening(table io.Reader) (found []netip.AddrPort, err error) {
 	lines := bufio.NewScanner(table)

@@ -3,8 +3,10 @@ package engine
 import (
 	"context"
 	"fmt"
+	"iter"
 	"net"
 	"net/netip"
+	"slices"
 	"strings"
 	"time"
 
@@ -46,11 +48,7 @@ func (e *Engine) ensureNetwork(ctx context.Context, limit time.Duration, project
 			}
 		}
 	}
-	for subnet := netip.PrefixFrom(e.cfg.SubnetPool.Masked().Addr(),
-		subnetBits); e.cfg.SubnetPool.Contains(subnet.Addr()); subnet = after(subnet) {
-		if overlaps(taken, subnet) {
-			continue
-		}
+	for subnet := range freeSubnets(e.SubnetPool(), taken) {
 		made, err := e.docker.NetworkCreate(ctx, name, network.CreateOptions{
 			Driver:     "bridge",
 			EnableIPv6: new(false),
@@ -70,6 +68,26 @@ func (e *Engine) ensureNetwork(ctx context.Context, limit time.Duration, project
 	}
 	return ProjectNetwork{}, fmt.Errorf("the subnet pool %s %w; set KIOSC_SUBNET_POOL to a larger range",
 		e.cfg.SubnetPool, errNoSubnet)
+}
+
+// freeSubnets yields the subnets of the pool that are not taken. Those whose gateway still has a listener come last.
+// The file server, resolver and installation proxy of this or another agent briefly outlive their network. They would
+// occupy the new network's ports and receive its requests.
+func freeSubnets(pool netip.Prefix, taken []netip.Prefix) iter.Seq[netip.Prefix] {
+	return func(yield func(netip.Prefix) bool) {
+		listeners := localListeners()
+		var last []netip.Prefix
+		for subnet := netip.PrefixFrom(pool.Addr(), subnetBits); pool.Contains(subnet.Addr()); subnet = after(subnet) {
+			switch {
+			case overlaps(taken, subnet):
+			case slices.ContainsFunc(listeners, func(l netip.AddrPort) bool { return subnet.Contains(l.Addr()) }):
+				last = append(last, subnet)
+			case !yield(subnet):
+				return
+			}
+		}
+		slices.Values(last)(yield)
+	}
 }
 
 // after is the next subnet of the same size.
