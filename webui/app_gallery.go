@@ -20,7 +20,6 @@ func (ui *UI) registerGallery(app *fiber.App) {
 	ui.registerFollowed(app, galleryPath, ui.openable)
 	app.Post("/apps/favourite/:container", ui.page(ui.setFavourite))
 	app.Get("/apps/favourite/:container", ui.page(ui.buttonOn(galleryPath)))
-	app.Get("/apps/:name", ui.page(ui.appByName))
 }
 
 // appTile is an app in the gallery.

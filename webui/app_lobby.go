@@ -113,8 +113,7 @@ const earlyStartTimeout = 250 * time.Millisecond
 func (ui *UI) startEarly(v *request, view apps.ContainerView, a arrival) (started bool) {
 	clicked := v.Get("Sec-Fetch-User") == "?1" && v.Get("Sec-Fetch-Site") == "same-origin" &&
 		v.Get("Sec-Purpose") == "" && v.Method() == fiber.MethodGet
-	asleep := view.Status().State == state.Initial || view.Status().State == state.Exited
-	if !clicked || !asleep || view.Status().Pending() || view.Instance.ShowsDiskStop() || a.Replaces != "" {
+	if !clicked || !isAsleep(view) || a.Replaces != "" {
 		return false
 	}
 	ctx, cancel := context.WithTimeout(v.UserContext(), earlyStartTimeout)
@@ -159,7 +158,7 @@ func (ui *UI) openApp(v *request) error {
 }
 
 // nextInApp is where an app is opened: at next if that is an address of this very app, else at the container's path.
-// If next is only a query, it is added to that path.
+// If next is only a query, it is added to that path. A page after pagePrefix replaces the path.
 func nextInApp(view apps.ContainerView, next string) appTarget {
 	prefix, home := appURL(view.Container.ID, ""), parseAppTarget(openURL(view, view.Container.ID))
 	next, query, _ := strings.Cut(next, "?")
@@ -169,6 +168,13 @@ func nextInApp(view apps.ContainerView, next string) appTarget {
 	}
 	if next == "" {
 		home.query = query
+		return home
+	}
+	if page, ok := strings.CutPrefix(next, pagePrefix); ok && escapePath(page) != "" {
+		home.path, home.query = escapePath(page), query
+		if home.bar == "" {
+			home.path = prefix + home.path
+		}
 		return home
 	}
 	path, within := strings.CutPrefix(localPath(next, ""), prefix)

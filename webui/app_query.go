@@ -77,12 +77,3 @@ func withoutKeys(query string, keys ...string) string {
 		return slices.Contains(keys, key)
 	}), "&")
 }
-
-// lobbyWithQuery returns the lobby's URL for a request to an alias of the app, such as a share link.
-func lobbyWithQuery(c *fiber.Ctx, container string) string {
-	query := rawQuery(c)
-	if query != withoutKeys(query, lobbyKeys...) && !strings.HasPrefix(c.Query("next"), appURL(container, "")) {
-		query = "next=" + url.QueryEscape("?"+query) // these keys are meant for the app
-	}
-	return withQuery(lobbyPath+container, query)
-}

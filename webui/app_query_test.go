@@ -138,3 +138,16 @@ func TestOwnPage_SharedInstance(t *testing.T) {
 		})
 	}
 }
+
+func TestShortURL_OpensAPageBelowTheBar(t *testing.T) {
+	s := newSite(t)
+	id := s.Running("Atlas")
+	c, _ := s.Read(id)
+	c.Spec().Bar = true
+	s.Do(&state.ContainerUpdated{Container: id, Spec: *c.Spec(), Secrets: c.Container.Secrets,
+		Seen: c.Container.ModifiedAt, Time: time.Now()})
+	lobby := s.get("guest", "/apps/atlas/a%20b/?x=1").header.Get("Location")
+	require.Equal(t, "/containers/proxy/"+id+"/.kiosc/bar?to="+url.QueryEscape("/a%20b/?x=1"),
+		s.get("guest", lobby).header.Get("Location"))
+	require.Equal(t, http.StatusNotFound, s.get("guest", "/apps/unknown/a").status)
+}

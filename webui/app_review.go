@@ -37,7 +37,8 @@ func (ui *UI) reviewEnded(c *fiber.Ctx, next string) reviewEndedPage {
 // reviews reports whether a page may go to a reviewer who is not logged in: one with a review link or its cookie, or
 // anyone who asks for an app under review.
 func (ui *UI) reviews(c *fiber.Ctx) (found bool) {
-	secret, ok := strings.CutPrefix(c.Path(), sharing.LinkPath)
+	rest, ok := strings.CutPrefix(c.Path(), sharing.LinkPath)
+	secret, _, _ := strings.Cut(rest, "/")
 	if ok && sharing.ForReview(notation.LinkSecret(secret)) {
 		return true
 	}

@@ -22,8 +22,23 @@ import (
 const LinkCookie = "kiosc_link_"
 
 func (ui *UI) registerLink(app *fiber.App) {
-	app.Get(sharing.LinkPath+":secret", ui.open(ui.showSharedApp))
-	app.Post(sharing.LinkPath+":secret", ui.open(ui.openSharedApp))
+	for _, path := range []string{sharing.LinkPath + ":secret", sharing.LinkPath + ":secret" + belowAlias} {
+		app.Get(path, ui.alias(ui.open(ui.showSharedApp), ui.sharedAppForToken))
+		app.Post(path, ui.alias(ui.open(ui.openSharedApp), ui.sharedAppForToken))
+	}
+}
+
+// sharedAppForToken treats a token like a member's login: the link names the app, but grants nothing.
+func (ui *UI) sharedAppForToken(v *request) (view apps.ContainerView, err error) {
+	hideLink(v.Ctx)
+	found, err := ui.svc.Sharing.FindLink(notation.LinkSecret(v.Params("secret")), clientAddress(v.Ctx))
+	if err != nil {
+		return view, err
+	}
+	if view, err = ui.svc.Apps.Visited(v.Actor, found.Container); err == nil && found.Review {
+		return view, errKnown
+	}
+	return view, err
 }
 
 // linkPage is what somebody sees first who has a link to an app. Nobody has come in yet, so that programs which look at
@@ -31,7 +46,7 @@ func (ui *UI) registerLink(app *fiber.App) {
 type linkPage struct {
 	frame
 	App sharing.Invited
-	// Action is the link with its query.
+	// Action is the link with its page and query.
 	Action string
 	// Error is why the app was not opened; empty for none.
 	Error msg.Text
@@ -57,7 +72,7 @@ func (ui *UI) showSharedApp(c *fiber.Ctx) error {
 		return err
 	}
 	if in, err := ui.isIn(c, &found); in || err != nil {
-		return orRedirect(c, err, lobbyWithQuery(c, found.Container))
+		return orRedirect(c, err, lobbyOfAlias(c, found.Container))
 	}
 	return render(c, fiber.StatusOK, ui.linkPage(c, found, secret, ""))
 }
@@ -67,7 +82,7 @@ func (ui *UI) linkPage(c *fiber.Ctx, found sharing.Invited, secret string, wrong
 		found.Title = languageOf(c).Text(apps.ReviewTitle)
 	}
 	p := linkPage{frame: ui.frameFor(c, auth.Actor{}, found.Title), App: found, Error: wrong}
-	p.Action = withQuery(sharing.LinkPath+secret, rawQuery(c))
+	p.Action = withAliasTarget(c, sharing.LinkPath+secret)
 	p.Neutral = found.Review
 	return p
 }
@@ -87,7 +102,7 @@ func (ui *UI) openSharedApp(c *fiber.Ctx) error {
 		return err
 	}
 	if in, err := ui.isIn(c, &found); in || err != nil {
-		return orRedirect(c, err, lobbyWithQuery(c, found.Container))
+		return orRedirect(c, err, lobbyOfAlias(c, found.Container))
 	}
 	found, secret, life, err := ui.svc.Sharing.OpenLink(c.UserContext(), link, c.FormValue("password"),
 		c.FormValue("accepted") != "", clientAddress(c))
@@ -98,7 +113,7 @@ func (ui *UI) openSharedApp(c *fiber.Ctx) error {
 		return err
 	}
 	ui.setCookie(c, LinkCookie+found.Container, secret, int(life.Seconds()))
-	return c.Redirect(lobbyWithQuery(c, found.Container))
+	return c.Redirect(lobbyOfAlias(c, found.Container))
 }
 
 // refuseEntry shows the landing page again, with the reason.

@@ -10,6 +10,7 @@ import (
 	"github.com/gofiber/fiber/v2"
 	"golang.org/x/text/unicode/norm"
 
+	"kiosc/cluster/fault"
 	"kiosc/cluster/msg"
 	"kiosc/cluster/state"
 	"kiosc/manager/auth"
@@ -21,6 +22,14 @@ const (
 	shortIDLength = 8  // hex digits of the container's ID
 	maxSlugLength = 40 // characters
 )
+
+var errSeveralApps = fault.New(fault.Conflict, "Several apps have this name. Use the short URL with the app's ID.")
+
+func (ui *UI) registerShortURL(app *fiber.App) {
+	open := ui.alias(ui.page(ui.appByName), ui.namedAppForToken)
+	app.Get(galleryPath+":name", open)
+	app.Get(galleryPath+":name"+belowAlias, open)
+}
 
 // shortPath is an app's short URL without the site, such as /apps/kidney-atlas-3f2a9c1e. Only the ID at its end
 // identifies the app, so it still works after a rename or a move.
@@ -104,6 +113,23 @@ func (ui *UI) appsNamed(a auth.Actor, name string) ([]apps.Openable, error) {
 	})
 }
 
+func (ui *UI) namedAppForToken(v *request) (view apps.ContainerView, err error) {
+	name, err := url.PathUnescape(v.Params("name"))
+	if err != nil {
+		return view, errNoPage
+	}
+	switch named, err := ui.appsNamed(v.Actor, name); {
+	case err != nil:
+		return view, err
+	case len(named) == 0:
+		return view, errNoPage
+	case len(named) > 1:
+		return view, errSeveralApps
+	default:
+		return ui.svc.Apps.Visited(v.Actor, named[0].ID)
+	}
+}
+
 // appByName opens the app of a short URL. If there are several or none, it shows similar apps.
 func (ui *UI) appByName(v *request) error {
 	name, err := url.PathUnescape(v.Params("name"))
@@ -114,15 +140,18 @@ func (ui *UI) appByName(v *request) error {
 	if err != nil {
 		return err
 	}
+	page, _ := aliasPage(v.Ctx)
 	var found []option
 	for _, app := range named {
-		found = append(found, option{lobbyWithQuery(v.Ctx, app.ID), msg.Verbatim(app.ProjectTitle + " / " + app.Title)})
+		found = append(found, option{lobbyOfAlias(v.Ctx, app.ID), msg.Verbatim(app.ProjectTitle + " / " + app.Title)})
 	}
 	switch {
 	case len(found) == 1:
 		return v.Redirect(found[0].Value)
-	case len(found) > 1 && (rawQuery(v.Ctx) != "" || titleName(named[0].Title) != titleName(name)):
-		// The gallery's links would drop the query, and its search knows only current titles.
+	case len(found) == 0 && page != "":
+		return errNoPage
+	case len(found) > 1 && (page+rawQuery(v.Ctx) != "" || titleName(named[0].Title) != titleName(name)):
+		// The gallery's links would drop the page and the query, and its search knows only current titles.
 		return render(v.Ctx, fiber.StatusOK, choosePage{frame: ui.frame(v, "Open the app"), Projects: found})
 	}
 	return v.Redirect(galleryPath + "?find=" + url.QueryEscape(strings.ReplaceAll(name, "-", " ")))

@@ -12,13 +12,35 @@ import (
 	"kiosc/cluster/fault"
 	"kiosc/cluster/msg"
 	"kiosc/manager/auth"
+	"kiosc/manager/service/apps"
 	"kiosc/manager/service/sharing"
 	"kiosc/manager/service/versions"
 )
 
 func (ui *UI) registerPermanentURL(app *fiber.App) {
-	app.Get(versions.Path(":container"), ui.open(ui.openVersion))
-	app.Post(versions.Path(":container"), ui.open(ui.openVersion))
+	root, open := versions.Path(":container"), ui.alias(ui.open(ui.openVersion), ui.versionForToken)
+	for _, path := range []string{root, strings.TrimSuffix(root, "/") + belowAlias} {
+		app.Get(path, open)
+		app.Post(path, open)
+	}
+}
+
+func (ui *UI) versionForToken(v *request) (view apps.ContainerView, err error) {
+	container, err := id(v.Ctx, "container")
+	if err != nil {
+		return view, err
+	}
+	switch gone, err := ui.svc.Sharing.Withdrawal(v.Actor, container); {
+	case err != nil:
+		return view, err
+	case gone != nil:
+		return view, gone
+	}
+	view, err = ui.svc.Apps.Visited(v.Actor, container)
+	if fault.CodeOf(err) == fault.NotFound || err == nil && view.Container.Version == nil {
+		return view, versions.ErrNoVersion
+	}
+	return view, err
 }
 
 // openVersion serves the permanent URL. Without access, a GET only shows a public version's landing page, so that
@@ -33,12 +55,12 @@ func (ui *UI) openVersion(c *fiber.Ctx) error {
 	}
 	refusal := ui.checkVisitor(c, container)
 	if refusal == nil {
-		return c.Redirect(lobbyWithQuery(c, container))
+		return c.Redirect(lobbyOfAlias(c, container))
 	}
 	found, err := ui.svc.Sharing.FindPublic(container, clientAddress(c))
 	switch {
 	case errors.Is(err, sharing.ErrNotPublic) && fault.CodeOf(refusal) == fault.Unauthenticated:
-		return c.Redirect("/login/?next=" + url.QueryEscape(withQuery(versions.Path(container), rawQuery(c))))
+		return c.Redirect("/login/?next=" + url.QueryEscape(withAliasTarget(c, versions.Path(container))))
 	case errors.Is(err, sharing.ErrNotPublic) && fault.CodeOf(refusal) == fault.NotFound:
 		return versions.ErrNoVersion
 	case errors.Is(err, sharing.ErrNotPublic):
@@ -54,7 +76,7 @@ func (ui *UI) openVersion(c *fiber.Ctx) error {
 		return refuseEntry(c, err, func(why msg.Text) linkPage { return ui.landingPage(c, found, why) })
 	}
 	ui.setCookie(c, LinkCookie+container, secret, int(life.Seconds()))
-	return c.Redirect(lobbyWithQuery(c, container))
+	return c.Redirect(lobbyOfAlias(c, container))
 }
 
 // checkVisitor returns nil if the request's login or link visit opens the version.
@@ -72,7 +94,7 @@ func (ui *UI) checkVisitor(c *fiber.Ctx, container string) error {
 
 func (ui *UI) landingPage(c *fiber.Ctx, found sharing.Invited, wrong msg.Text) linkPage {
 	p := linkPage{frame: ui.frameFor(c, auth.Actor{}, found.Title), App: found, Error: wrong}
-	p.Action = withQuery(versions.Path(found.Container), rawQuery(c))
+	p.Action = withAliasTarget(c, versions.Path(found.Container))
 	if _, err := ui.loggedIn(c); err != nil {
 		p.Login = "/login/?account=true&next=" + url.QueryEscape(p.Action)
 	}
@@ -105,7 +127,13 @@ func (ui *UI) towardApp(h handler, query func(c *fiber.Ctx, container string) st
 	}))
 }
 
-func lobbyQuery(c *fiber.Ctx, _ string) string { return rawQuery(c) }
+// lobbyQuery makes the URL of a page absolute, because the landing page passes any other next on to the app.
+func lobbyQuery(c *fiber.Ctx, container string) string {
+	if page, ok := strings.CutPrefix(c.Query("next"), pagePrefix); ok {
+		return joinQueries("next="+url.QueryEscape(appURL(container, "")+page), withoutKeys(rawQuery(c), "next"))
+	}
+	return rawQuery(c)
+}
 
 func appLoginQuery(c *fiber.Ctx, container string) string {
 	return "next=" + url.QueryEscape(appURL(container, "")+strings.TrimPrefix(c.Query("next"), "/"))

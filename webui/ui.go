@@ -142,6 +142,7 @@ func (ui *UI) Register(app *fiber.App) {
 	ui.registerInstances(app)
 	ui.registerHistory(app)
 	ui.registerPictures(app)
+	ui.registerShortURL(app) // after the other routes below /apps/
 	ui.registerLinks(app)
 	ui.registerVersions(app)
 	if !ui.svc.Files.Off() {

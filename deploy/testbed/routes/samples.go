@@ -197,6 +197,7 @@ var samples = []Sample{
 	{routes: ` /link/`, fields: ":secret={linkSecret}"},
 	{routes: `POST .*/links/.*extend`, fields: "days=7", Level: 6},
 	{routes: `POST /link/`, fields: "password=&accepted=true"},
+	{routes: `POST /(link|v)/.*\*`, Unreleased: true},
 
 	// Network pages
 	{routes: `POST (/project/network/|/kioscadmin/overview/network)`, Level: 6},

@@ -41,6 +41,8 @@ var noRight = []string{
 	"POST /containers/bulk",    // as by REST, and says in the answer what became of it
 	"GET /project/invites/accept/:secret", "POST /project/invites/accept/:secret", "POST /project/invites/new/:secret",
 	"GET /link/:secret", "POST /link/:secret",
+	// as without the path; see TestAlias
+	"GET /apps/:name/*", "GET /link/:secret/*", "POST /link/:secret/*", "GET /v/:container/*", "POST /v/:container/*",
 	"GET /v/:container/", "POST /v/:container/", // lead to the loading page, or are public; see TestPublicVersion
 	"GET /project/api/remote/get/:secret", // for sites that show their secret
 }

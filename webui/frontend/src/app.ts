@@ -7,6 +7,7 @@ import { startFigures } from "./figures";
 import { startInsert, startUpload } from "./files";
 import { least, startFind } from "./find";
 import { startFold } from "./fold";
+import { keepFragment } from "./fragment";
 import { resume } from "./kept";
 import { startList } from "./list";
 import { startLobby } from "./lobby";
@@ -37,6 +38,7 @@ if (appOrigin) void checkAppOrigin(appOrigin);
 
 const lobby = document.getElementById("lobby");
 if (lobby) startLobby(lobby);
+keepFragment();
 
 for (const part of document.querySelectorAll<HTMLElement>("[data-figures]")) startFigures(part);
 
