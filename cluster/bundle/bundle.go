@@ -17,6 +17,7 @@ import (
 	"slices"
 	"strings"
 	"unicode"
+	"unicode/utf8"
 
 	"kiosc/cluster/human"
 	"kiosc/cluster/msg"
@@ -102,6 +103,9 @@ func CheckPath(name string) error {
 	switch {
 	case len(name) > MaxPath || slices.ContainsFunc(strings.Split(name, "/"), tooLong):
 		return msg.Error(msg.New("the path %s is too long", human.Truncate(name, 60)+"…"))
+	case !utf8.ValidString(name):
+		return msg.Error(msg.New("the name %s is not in UTF-8; rename the file, or convert the names with convmv",
+			strings.ToValidUTF8(name, "?")))
 	case !fs.ValidPath(name) || name == ".":
 		return errOutside(name)
 	case strings.ContainsFunc(name, unicode.IsControl):

@@ -29,7 +29,8 @@ func TestIndex_RejectsWhatCouldLeaveTheBundle(t *testing.T) {
 	link := func(path, to string) bundle.File { return bundle.File{Path: path, Link: to} }
 	for want, cases := range map[string][][]bundle.File{
 		"not a relative path": {{regular("../a", "")}, {regular("/etc/passwd", "")}, {regular("a/../../b", "")},
-			{regular("a//b", "")}, {regular("", "")}, {regular(".", "")}, {regular("\xff", "")}},
+			{regular("a//b", "")}, {regular("", "")}, {regular(".", "")}},
+		"is not in UTF-8":   {{regular("\xff", "")}},
 		"control character": {{regular("a\nb", "")}, {regular("a\x00", "")}},
 		"too long":          {{regular(strings.Repeat("a", 256), "")}, {regular(strings.Repeat("a/", 300)+"a", "")}},
 		"reserved":          {{regular("a/.wh.b", "")}},

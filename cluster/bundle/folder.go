@@ -210,10 +210,21 @@ func CheckSizes(entries []Entry) error {
 			continue
 		}
 		if size += e.Size; e.Size < 0 || e.Size > MaxSize || size > MaxSize {
-			return ErrTooLarge
+			return errLargest(entries)
 		}
 	}
 	return nil
+}
+
+// errLargest is ErrTooLarge with the file to start with.
+func errLargest(entries []Entry) error {
+	largest := slices.MaxFunc(entries, func(a, b Entry) int { return cmp.Compare(a.Size, b.Size) })
+	if largest.Size <= 0 || CheckPath(largest.Name) != nil {
+		return ErrTooLarge
+	}
+	return msg.Error(msg.New("a bundle can have up to %s, and the largest file, %s, has %s; list large data in "+
+		".kioscignore, and put it in a volume or a data mount", msg.Bytes(int64(MaxSize)), largest.Name,
+		msg.Bytes(largest.Size)))
 }
 
 func (f *Folder) readConfig(e Entry) error {

@@ -1,0 +1,19 @@
+package deploy
+
+import (
+	"path"
+	"slices"
+
+	"kiosc/cluster/bundle"
+	"kiosc/cluster/msg"
+)
+
+// shinyliveWarnings warns about Shinylive's service worker, which is in exports and in Quarto sites. Chromium requests
+// the script of a module worker without cookies, so the proxy refuses it.
+func shinyliveWarnings(index bundle.Index) []msg.Text {
+	if !slices.ContainsFunc(index, func(f bundle.File) bool { return path.Base(f.Path) == "shinylive-sw.js" }) {
+		return nil
+	}
+	return []msg.Text{"Shinylive does not start in Chrome and Edge unless its pages register a classic service " +
+		"worker. If you have not done so, add the script from the manual, under Runtimes → Shinylive."}
+}
