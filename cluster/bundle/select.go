@@ -90,14 +90,17 @@ func ignoreFileIn(entries []Entry) ([]byte, error) {
 	}
 }
 
-// cleanNames accepts the backslashes of Windows, and composes the accents that macOS stores separately.
+// NormalName accepts the backslashes of Windows, and composes the accents that macOS stores separately.
+func NormalName(name string) string {
+	return strings.TrimPrefix(strings.ReplaceAll(norm.NFC.String(name), `\`, "/"), "./")
+}
+
 func cleanNames(entries []Entry) (cleaned []Entry, err error) {
 	for _, e := range entries {
-		e.Name = strings.ReplaceAll(norm.NFC.String(e.Name), `\`, "/")
-		if strings.HasSuffix(e.Name, "/") {
+		if strings.HasSuffix(e.Name, "/") || strings.HasSuffix(e.Name, `\`) {
 			e.Mode = fs.ModeDir
 		}
-		if e.Name = strings.TrimSuffix(strings.TrimPrefix(e.Name, "./"), "/"); e.Name == "" && e.Mode.IsDir() {
+		if e.Name = strings.TrimSuffix(NormalName(e.Name), "/"); e.Name == "" && e.Mode.IsDir() {
 			continue
 		}
 		if first, _, _ := strings.Cut(e.Name, "/"); len(first) == 2 && first[1] == ':' { // a drive letter

@@ -28,8 +28,10 @@ type Container struct {
 	Picture string `cbor:",omitempty"`
 	// FormerTitles are the most recent earlier titles, oldest first.
 	FormerTitles []string `cbor:",omitempty"`
-	CreatedAt    time.Time
-	ModifiedAt   time.Time // when a user last saved the settings
+	// PublishName is the name by which publishing clients find the container, if one has created it.
+	PublishName string `cbor:",omitempty"`
+	CreatedAt   time.Time
+	ModifiedAt  time.Time // when a user last saved the settings
 
 	// Status summarizes the pool, or is loaded from the primary instance.
 	Status Status `cbor:",omitzero"`
@@ -59,9 +61,14 @@ type ContainerCreated struct {
 	Via       string
 	// Deploy starts the container as its first Deployment.
 	Deploy bool `cbor:",omitempty"`
+	// DraftOf is the ID of the user whose DeploymentDraft has reserved the container's ID, if any.
+	DraftOf string `cbor:",omitempty"`
 }
 
 func (c *ContainerCreated) needs() FeatureLevel {
+	if c.DraftOf != "" {
+		return max(Level7, c.Container.Spec.Level())
+	}
 	if c.Deploy {
 		return max(ReleaseA3110a68, c.Container.Spec.Level())
 	}
@@ -97,6 +104,11 @@ func (c *ContainerCreated) apply(tx *Tx) (any, error) {
 	}
 	if err := cont.titleTaken(tx); err != nil {
 		return nil, err
+	}
+	if c.DraftOf != "" && tx.FeatureLevel() >= Level7 {
+		if err := cont.claimDraft(tx, c.DraftOf); err != nil {
+			return nil, err
+		}
 	}
 	err = cont.log(tx, LogEntry{
 		Time:    cont.CreatedAt,
@@ -157,7 +169,8 @@ func (c *Container) remove(tx *Tx) error {
 		tx.clear(bucketFavourites, of), tx.clear(bucketFailures, of), tx.clear(bucketRevisions, of),
 		tx.delete(bucketPictures, id), tx.removeLinks(c.ID), tx.delete(bucketBusy, id), tx.delete(bucketFailed, id),
 		tx.delete(bucketDeployments, id), tx.delete(bucketLeaving, id), tx.forgetBlocked(c.Project, c.ID),
-		tx.delete(bucketVersionChecks, id), tx.removeLog(c.ID)); err != nil {
+		tx.delete(bucketVersionChecks, id), tx.clear(bucketDrafts, key(c.Project, c.ID, "")),
+		tx.removeLog(c.ID)); err != nil {
 		return err
 	}
 	return tx.removeIfEmptied(c.Project)

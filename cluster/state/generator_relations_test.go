@@ -87,6 +87,14 @@ func (g *generator) relateContainers(v any) {
 	case *FlatContainer:
 		*c = FlatContainer{ID: c.ID, Project: c.Project, Spec: c.Spec, CreatedAt: c.CreatedAt, ModifiedAt: c.ModifiedAt}
 		c.Secrets = map[string][]byte{"KEY": g.sealed()}
+	case *DeploymentDraftSaved:
+		c.Draft.Project, c.Draft.App, c.Draft.Version, c.Draft.Sealed = g.anyKey(bucketProjects), g.newID(), 0, g.sealed()
+	case *ContainerCreated:
+		if ids := strings.Split(g.anyKey(bucketDrafts), "\x00"); c.DraftOf != "" && len(ids) == 3 {
+			c.Container.Project, c.Container.ID, c.DraftOf = ids[0], ids[1], ids[2]
+		} else {
+			c.DraftOf = ""
+		}
 	case *ContainerUpdated:
 		old := oneOf(g, allOf(g.t, g.tx.EachContainer)...)
 		c.Container, c.Seen, c.Secrets = old.ID, old.ModifiedAt, old.Secrets

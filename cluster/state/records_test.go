@@ -32,6 +32,7 @@ var recordTypes = map[string]any{
 	"data_given":                 nil,
 	"data_mounts":                DataMount{},
 	"definitions":                Revision{},
+	"deployment_drafts":          DeploymentDraft{},
 	"directory_decisions":        nil,
 	"directory_ids":              nil,
 	"dismissed":                  nil,

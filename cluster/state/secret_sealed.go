@@ -30,6 +30,7 @@ const (
 	registryPlace  = "registry\x00"
 	managerPlace   = "manager-secret\x00"
 	upstreamPlace  = "upstream site "
+	draftPlace     = "deployment-draft\x00"
 )
 
 // JoinTokenContext is the place of the join token for a role.
@@ -91,6 +92,7 @@ var sealedSources = []sealedSource{
 	{bucketRemoteSites, nil, sealedIn(func(s RemoteSite) []SealedValue {
 		return []SealedValue{{UpstreamContext(s.ID), s.Sealed}}
 	})},
+	{bucketDrafts, nil, sealedIn(func(d DeploymentDraft) []SealedValue { return []SealedValue{{d.Context(), d.Sealed}} })},
 	{bucketManagerSecrets, nil, func(name, raw []byte) ([]SealedValue, error) {
 		return []SealedValue{{ManagerSecretContext(string(name)), bytes.Clone(raw)}}, nil
 	}},
@@ -163,6 +165,8 @@ func (tx *Tx) SealedPlace(context string) string {
 		return "the join token for " + id + "s"
 	case upstreamPlace:
 		return "the secret of the upstream site"
+	case draftPlace:
+		return "an unfinished deployment of the app " + id
 	case managerPlace:
 		return "the manager secret " + id
 	}
@@ -265,6 +269,14 @@ func (v *ResealedValue) put(tx *Tx) error {
 		}
 		tx.touch(TopicManagerSecrets)
 		return tx.putRaw(bucketManagerSecrets, []byte(id), v.Sealed)
+	case draftPlace:
+		project, user, _ := strings.Cut(name, "\x00")
+		d, _, err := tx.DeploymentDraft(project, id, user)
+		if err != nil || !v.replaces(d.Sealed) {
+			return err
+		}
+		d.Sealed = v.Sealed
+		return tx.put(bucketDrafts, d.key(), d)
 	case upstreamPlace:
 		site, _, err := tx.RemoteSite(id)
 		if err != nil || !v.replaces(site.Sealed) {

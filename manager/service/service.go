@@ -34,6 +34,7 @@ import (
 	"kiosc/manager/service/operations"
 	"kiosc/manager/service/people"
 	"kiosc/manager/service/projects"
+	"kiosc/manager/service/publishing"
 	"kiosc/manager/service/search"
 	"kiosc/manager/service/sharing"
 	"kiosc/manager/service/site"
@@ -66,6 +67,7 @@ type Services struct {
 	Versions  *versions.Service
 
 	Operations *operations.Service
+	Publishing *publishing.Service
 }
 
 // Config is what the services work with. Tests leave out what they don't ask for.
@@ -261,6 +263,13 @@ func New(cfg Config) *Services {
 		Bundles:     s.Bundles,
 		Store:       cfg.Bundles,
 		CannotBuild: cfg.CannotBuild,
+	})
+	s.Publishing = publishing.New(publishing.Config{
+		Node:    cfg.Node,
+		Sealer:  cfg.Sealer,
+		Apps:    s.Apps,
+		Bundles: s.Bundles,
+		Deploy:  s.Deploy,
 	})
 	s.Data = data.New(data.Config{Node: cfg.Node, Timeline: s.Timeline})
 	s.Volumes = volumes.New(volumes.Config{

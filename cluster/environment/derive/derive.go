@@ -59,8 +59,10 @@ func Plan(index bundle.Index, read func(bundle.File) ([]byte, error), mainFile s
 	}
 	framework := p.parseFramework(f)
 	p.plan.Language = p.language(framework)
-	p.readDeclarations(p.plan.Language)
-	p.readVersionFiles()
+	if !p.readDecidingManifest() {
+		p.readDeclarations(p.plan.Language)
+		p.readVersionFiles()
+	}
 	p.addFramework(framework)
 	p.addFromCode()
 	p.plan.Requirements = p.sortedRequirements()

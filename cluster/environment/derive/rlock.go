@@ -147,6 +147,35 @@ type manifest struct {
 		} `json:"package_manager"`
 	}
 	Environment struct{ Python struct{ Requires string } }
+	Decides     bool `json:"kiosc_published"`
+}
+
+// ManifestDecides is the field that marks the manifest of a publishing client's upload. Such a manifest describes the
+// author's environment as it is now, so it takes precedence over all other files.
+const ManifestDecides = "kiosc_published"
+
+// readDecidingManifest reports whether the folder has such a manifest, with packages of the plan's language.
+func (p *planner) readDecidingManifest() bool {
+	const file = "manifest.json"
+	raw, _ := p.content(file, maxLock, &p.codeRead)
+	if !strings.Contains(string(raw), ManifestDecides) {
+		return false
+	}
+	m, _ := p.parseManifest(file)
+	switch language := p.plan.Language; {
+	case !m.Decides:
+		return false
+	case language == environment.R:
+		if p.findOwnRPackage(); !p.readRManifest(file) {
+			return false
+		}
+		p.declared[language] = file
+	case !p.readManifestRequirements(file):
+		return false
+	default:
+		p.readManifestPython(file)
+	}
+	return true
 }
 
 // parseManifest is false for another kind of manifest.json, such as that of a web app.
@@ -198,7 +227,7 @@ var bioconductorURL = regexp.MustCompile(`/packages/(3\.\d{1,2})/`)
 func (p *planner) readManifestRequirements(file string) bool {
 	m, _ := p.parseManifest(file)
 	target := relative(path.Dir(file), m.Python.PackageManager.File)
-	if extension(target) != ".txt" || !p.exists(target) || !p.readRequirements(target) {
+	if extension(strings.TrimSuffix(target, ".lock")) != ".txt" || !p.exists(target) || !p.readRequirements(target) {
 		return false
 	}
 	p.declared[environment.Python] = target

@@ -26,6 +26,8 @@ type ContainerInput struct {
 	Original spec.Spec
 	// Deploy makes the change a deployment, which starts the app and is undone if it does not respond.
 	Deploy bool
+	// Draft is the app ID of the actor's state.DeploymentDraft, if a new container comes from one.
+	Draft string
 }
 
 // ContainerView is a container, or one instance of its pool, as an actor sees it.
@@ -291,6 +293,10 @@ func (s *Service) CreateContainer(ctx context.Context, a auth.Actor, project str
 	}
 	at := timeline.Now()
 	c = state.Container{ID: uuid.NewString(), Project: project}
+	var draftOf string
+	if in.Draft != "" {
+		c.ID, draftOf = in.Draft, a.User.ID
+	}
 	ownHeartbeat(&in.Spec, "")
 	if err := s.define(a, &c, in, in.Original); err != nil {
 		return c, err
@@ -305,7 +311,7 @@ func (s *Service) CreateContainer(ctx context.Context, a auth.Actor, project str
 		ModifiedAt: at,
 	}
 	return timeline.Act[state.Container](ctx, s.cfg.Timeline,
-		&state.ContainerCreated{Container: created, User: a.User.Name, Via: a.Via(), Deploy: in.Deploy},
+		&state.ContainerCreated{Container: created, User: a.User.Name, Via: a.Via(), Deploy: in.Deploy, DraftOf: draftOf},
 		ContainerEvent(a, &c, "create_container", "create container {container}"))
 }
 

@@ -5,7 +5,8 @@
 //   - All input is validated before anything changes, and a dry run validates the same way.
 //   - If code and settings are unchanged and the app runs, nothing is written.
 //   - A setting changes only if the deployment specifies it, a new runtime has it, or the instance mode requires it.
-//   - An existing app changes its variant only if the user specifies an image setting or updates the packages.
+//   - An existing app changes its variant only if the user specifies an image setting, updates the packages or
+//     publishes a manifest.
 //   - kiosc.yaml is never stored or logged, and no result contains a secret value.
 package deploy
 
@@ -65,6 +66,9 @@ type Input struct {
 	// UpdatePackages installs the newest packages that the folder allows, instead of keeping their versions.
 	UpdatePackages bool
 	DryRun         bool
+	// Published marks the deployment of a publishing client, whose manifest has chosen the runtime and the packages.
+	// Title then renames the container. With Creates, Container is the ID of the actor's draft for a new one.
+	Published, Creates bool
 }
 
 // LocalFolder describes code that has not been uploaded.

@@ -29,16 +29,17 @@ type plan struct {
 	runtimeName string
 	warnings    []msg.Text
 	code        code
-	// before has only a title if the container is new.
-	before state.Container
+	// before has at most a title if the container is new. draft is then the ID of its draft, if it has one.
+	before       state.Container
+	draft, title string
 	// works means that the container runs its current revision, or is trying it.
 	works bool
 	// former is the container's runtime before the deployment. Both can be nil.
 	runtime, former *templates.Runtime
 	runtimes        []templates.Runtime
 	// detected is the main file, if detection has chosen the runtime.
-	detected       string
-	updatePackages bool
+	detected                  string
+	updatePackages, published bool
 	// obstacle says why the site cannot give the container the built variant. upgradable means that it could.
 	obstacle   msg.Text
 	upgradable bool
@@ -73,6 +74,10 @@ func (s *Service) plan(ctx context.Context, a auth.Actor, project string, in Inp
 		warnings:    file.warnings,
 
 		updatePackages: in.UpdatePackages,
+		published:      in.Published,
+	}
+	if in.Published {
+		p.warnings = append(p.warnings, file.overridden(in)...)
 	}
 	if err := s.store.View(func(tx *state.Tx) error { return p.find(tx, in) }); err != nil {
 		return nil, err
@@ -122,11 +127,16 @@ func (p *plan) find(tx *state.Tx, in Input) (err error) {
 	if project, ok, err := tx.Project(p.project); err != nil || !ok || project.Type != state.TypeProject {
 		return cmp.Or[error](err, fault.New(fault.NotFound, "There is no such project."))
 	}
-	if in.Container == "" {
+	if in.Creates {
+		p.draft = in.Container
+	} else if in.Container == "" {
 		err = p.findByTitle(tx, in)
 	} else if p.before, err = apps.ContainerFor(tx, p.actor, in.Container, auth.EditContainer); err == nil &&
 		p.before.Project != p.project {
 		err = fault.Field("container", "The container is in another project.")
+	}
+	if p.title = p.before.Spec.Title; err == nil && in.Published {
+		err = p.findPublished(tx, in)
 	}
 	switch c := &p.before; {
 	case err != nil || !p.exists():
@@ -144,16 +154,24 @@ func (p *plan) find(tx *state.Tx, in Input) (err error) {
 	}
 }
 
-func (p *plan) findByTitle(tx *state.Tx, in Input) error {
+func (p *plan) wantedTitle(in Input) (string, error) {
 	var named spec.Spec
 	if s, ok := p.deciding(fieldTitle); ok {
 		if wrong := s.apply(&named); wrong != "" {
-			return fault.Field(fieldTitle, wrong)
+			return "", fault.Field(fieldTitle, wrong)
 		}
 	}
 	title := cmp.Or(strings.TrimSpace(in.Title), strings.TrimSpace(named.Title), strings.TrimSpace(in.DefaultTitle))
 	if title == "" {
-		return fault.Field(fieldTitle, "This field may not be blank.")
+		return "", fault.Field(fieldTitle, "This field may not be blank.")
+	}
+	return title, nil
+}
+
+func (p *plan) findByTitle(tx *state.Tx, in Input) error {
+	title, err := p.wantedTitle(in)
+	if err != nil {
+		return err
 	}
 	all, err := tx.AppsOf(p.project)
 	at := slices.IndexFunc(all, func(c state.Container) bool { return c.Spec.Title == title })
@@ -168,7 +186,7 @@ func (p *plan) findByTitle(tx *state.Tx, in Input) error {
 
 // define layers the container's settings, a new runtime, kiosc.yaml and the caller's settings.
 func (s *Service) define(ctx context.Context, p *plan) (apps.ContainerInput, error) {
-	in := apps.ContainerInput{Spec: p.before.Spec, Template: p.before.Template, Deploy: true}
+	in := apps.ContainerInput{Spec: p.before.Spec, Template: p.before.Template, Deploy: true, Draft: p.draft}
 	if !p.exists() {
 		in.Spec = s.cfg.Apps.NewSpec()
 	}
@@ -189,7 +207,7 @@ func (s *Service) define(ctx context.Context, p *plan) (apps.ContainerInput, err
 	if err := problems.Err(); err != nil {
 		return in, err
 	}
-	in.Title = p.before.Spec.Title // a title selects the container, and never renames it
+	in.Title = p.title // the setting only selects the container
 	in.Bundle = p.code.index.Blob().Digest
 	p.fitInstances(&in.Spec)
 	if err := s.chooseMainFile(ctx, p, &in.Spec); err != nil {

@@ -115,7 +115,7 @@ func (s *Service) chooseVariant(p *plan, to *spec.Spec, v *variants) (err error)
 		if p.obstacle, err = s.obstacle(p.project, v); err != nil || p.obstacle != "" {
 			return err
 		}
-		if p.upgradable = !p.switches() && !p.updatePackages; p.upgradable {
+		if p.upgradable = !p.switches() && !p.updatePackages && !p.published; p.upgradable {
 			return nil
 		}
 		p.toBuilt(to, v)

@@ -20,6 +20,9 @@ def load(as_script=False):
 def find(kind, names):
     def holds(value):  # such as middleware
         return callable(value) and any(isinstance(one, kind) for one in getattr(value, "__dict__", {}).values())
+    chosen = names.get(os.environ.get("MAIN_OBJECT"))  # by the entry point of a publishing client
+    if chosen is not None:
+        return chosen() if inspect.isfunction(chosen) else chosen
     for name in "application", "app":
         if isinstance(names.get(name), kind) or holds(names.get(name)):
             return names[name]

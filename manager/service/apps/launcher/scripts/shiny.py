@@ -1,1 +1,2 @@
-execute("shiny", "run", "--host", "0.0.0.0", "--port", port, main)
+app = ":".join(filter(None, [str(main), os.environ.get("MAIN_OBJECT")]))
+execute("shiny", "run", "--host", "0.0.0.0", "--port", port, app)
