@@ -6,6 +6,7 @@ import (
 	"net"
 	"os"
 	"path/filepath"
+	"slices"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -13,6 +14,9 @@ import (
 	"kiosc/deploy/testbed"
 	"kiosc/deploy/testbed/mirror"
 )
+
+// compressedByKiosc are the runtimes with large scripts that their framework does not compress.
+var compressedByKiosc = []string{"dash", "streamlit", "shiny-python", "panel", "voila", "jupyter"}
 
 // TestSoakRuntimes deploys each folder of testdata/runtimes without any setting, with the real framework from
 // conda-forge. It uses the app below the path prefix, and then on its subdomain. Each has a site of its own, which
@@ -60,6 +64,11 @@ func TestSoakRuntimes(t *testing.T) {
 				b.visit("/containers/proxy/lobby/" + id)
 				b.within("the app opens", where)
 				app.use(b)
+				if slices.Contains(compressedByKiosc, app.runtime) {
+					b.until("a script is compressed", `performance.getEntriesByType("resource").some((e) =>
+						e.name.includes(".js") && e.decodedBodySize > 80000 &&
+						e.encodedBodySize < e.decodedBodySize / 2)`)
+				}
 				require.True(t, eval[bool](b, where), "the app has kept its URL")
 			}
 			use("http://"+k.Addr, `location.pathname.startsWith("/containers/proxy/`+id+`/")`)

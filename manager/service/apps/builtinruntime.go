@@ -37,7 +37,8 @@ var builtInRuntimes = sync.OnceValue(func() []BuiltIn {
 			Port:        8888,
 			Environment: []byte(`{` + PipEnvironment + `}`),
 			// By default, a terminal has a login shell, which resets PATH.
-			Command: `sh -c 'PATH=/kiosc-deps/bin:$PATH; ` + execJupyter +
+			Command: launcher.JupyterConfig("compress.py", "tornado.py") +
+				` sh -c 'PATH=/kiosc-deps/bin:$PATH; ` + execJupyter +
 				` '--NotebookApp.terminado_settings={"shell_command":["bash"]}'`,
 			KeepPrefix:     true,
 			Instances:      spec.PerUser, // everyone who opens it gets a shell
@@ -51,32 +52,36 @@ var builtInRuntimes = sync.OnceValue(func() []BuiltIn {
 func pythonRuntimes() []BuiltIn {
 	return []BuiltIn{
 		pythonRuntime("shiny-python", "68b3f0a5-d29c-4e71-b584-000000000008", "A Shiny app written in Python.", "shiny",
-			spec.Spec{Title: "Shiny for Python", Port: 8000, Command: launcher.Python("shiny.py")}),
+			spec.Spec{Title: "Shiny for Python", Port: 8000,
+				Command: launcher.Python("compress.py", "asgi.py", "shiny.py")}),
 		pythonRuntime("streamlit", "93d05f28-4e1c-47ab-a6c9-000000000004", "A Streamlit app.", "streamlit",
-			spec.Spec{Title: "Streamlit", Port: 8501, Command: launcher.Python("streamlit.py")},
+			spec.Spec{Title: "Streamlit", Port: 8501, Command: launcher.Python("compress.py", "asgi.py", "streamlit.py")},
 			// Without a browser address, Streamlit asks an internet service for the external IP address.
 			`"STREAMLIT_BROWSER_GATHER_USAGE_STATS":"false"`, `"STREAMLIT_BROWSER_SERVER_ADDRESS":"localhost"`,
 			`"STREAMLIT_SERVER_ADDRESS":"0.0.0.0"`, `"STREAMLIT_SERVER_FILE_WATCHER_TYPE":"none"`,
 			`"STREAMLIT_SERVER_HEADLESS":"true"`),
 		pythonRuntime("dash", "7f26b8d4-9a03-4e57-83d2-000000000005", "A Plotly Dash app.", "dash waitress",
-			spec.Spec{Title: "Dash", Port: 8050, Command: launcher.Python("load.py", "wsgi.py", "dash.py")},
+			spec.Spec{Title: "Dash", Port: 8050, Command: launcher.Python("load.py", "compress.py", "wsgi.py", "dash.py")},
 			// HOST is for commands of your own that call run().
 			`"DASH_REQUESTS_PATHNAME_PREFIX":"__KIOSC_BASE_URL__"`, `"HOST":"0.0.0.0"`),
 		pythonRuntime("flask", "1d7c4b60-58e2-4a9f-b3d1-000000000010", "A Flask website or API.", "flask waitress",
-			spec.Spec{Title: "Flask", Port: 8000, Command: launcher.Python("load.py", "wsgi.py", "flask.py")}),
+			spec.Spec{Title: "Flask", Port: 8000,
+				Command: launcher.Python("load.py", "compress.py", "wsgi.py", "flask.py")}),
 		pythonRuntime("fastapi", "b60e9a27-c413-4d85-9f72-000000000011", "A FastAPI service.",
 			"fastapi uvicorn websockets",
-			spec.Spec{Title: "FastAPI", Port: 8000, Command: launcher.Python("load.py", "fastapi.py")}),
+			spec.Spec{Title: "FastAPI", Port: 8000,
+				Command: launcher.Python("load.py", "compress.py", "asgi.py", "fastapi.py")}),
 		pythonRuntime("gradio", "3e85d1f9-2b76-40ca-8a64-000000000012", "A Gradio app.",
 			"gradio pytz", // Gradio imports pytz, which its Conda package does not require
 			spec.Spec{Title: "Gradio", Port: 7860, Command: launcher.Python("load.py", "gradio.py")},
 			`"GRADIO_ANALYTICS_ENABLED":"False"`, `"HF_HUB_DISABLE_TELEMETRY":"1"`),
 		pythonRuntime("panel", "d92a6c04-7e38-4b1d-a5f0-000000000013", "A HoloViz Panel app.", "panel nbformat",
-			spec.Spec{Title: "Panel", Port: 5006, KeepPrefix: true, Command: launcher.Python("load.py", "panel.py")},
+			spec.Spec{Title: "Panel", Port: 5006, KeepPrefix: true,
+				Command: launcher.Python("load.py", "compress.py", "tornado.py", "panel.py")},
 			`"BOKEH_RESOURCES":"server"`), // instead of a CDN
 		pythonRuntime("voila", "84f3b7ae-0d51-4c69-92be-000000000014", "A notebook as a dashboard, without its code.",
 			"voila ipykernel", spec.Spec{Title: "Voila", Port: 8866, KeepPrefix: true, MainFile: "index.ipynb",
-				Command: launcher.Python("voila.py")}),
+				Command: launcher.Python("compress.py", "tornado.py", "voila.py")}),
 		pythonRuntime("marimo", "6a1058cd-f9b4-4e27-87c3-000000000015", "A marimo notebook as a read-only app.",
 			"marimo", spec.Spec{Title: "marimo", Port: 2718, KeepPrefix: true, Command: launcher.Python("marimo.py")},
 			`"MARIMO_SKIP_UPDATE_CHECK":"1"`),

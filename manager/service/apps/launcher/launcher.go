@@ -26,6 +26,13 @@ func R(names ...string) string {
 	return `sh -c 'LAUNCHER=$0 exec Rscript -e "eval(parse(text = Sys.getenv(\"LAUNCHER\")))"' ` + quoted(names)
 }
 
+// JupyterConfig returns the start of a command. It adds the named scripts to the configuration of a Jupyter server,
+// and then runs the rest of the command.
+func JupyterConfig(names ...string) string {
+	return `sh -c 'folder=$(mktemp -d) && printf %s "$0" > "$folder/jupyter_server_config.py" && ` +
+		`export JUPYTER_CONFIG_PATH="${JUPYTER_CONFIG_PATH:+$JUPYTER_CONFIG_PATH:}$folder"; exec "$@"' ` + quoted(names)
+}
+
 // Shell returns a command that runs a script.
 func Shell(name string) string { return "sh -c " + quoted([]string{name}) }
 

@@ -1,8 +1,28 @@
+def call_compressed(app, environ, respond):
+    key = lambda name: "HTTP_" + name.upper().replace("-", "_")
+    environ.update({key(n): for_app(n, environ[key(n)]) for n in ("if-match", "if-none-match") if key(n) in environ})
+    method, request = environ["REQUEST_METHOD"], lambda name: environ.get(key(name))
+    held, written, body = [], [], None
+    def start(status, headers, *error):
+        changed = body is None and gzip_headers(method, request, int(status[:3]), headers)
+        held[:] = [status, changed, *error] if changed else []
+        return written.append if held else respond(status, headers, *error)
+    body = app(environ, start)
+    if not held:
+        return body
+    try:
+        data = gzip_writer()(b"".join([*written, *body]), True)  # in one piece, or waitress closes the connection
+    finally:
+        getattr(body, "close", bool)()
+    held[1].append(("content-length", str(len(data))))
+    respond(*held)
+    return [data]
+
 def serve(app, *_, **__):
     def behind_proxy(environ, respond):
         environ["SCRIPT_NAME"] = root_path
         environ["wsgi.url_scheme"] = environ.get("HTTP_X_FORWARDED_PROTO", "http")
-        return app(environ, respond)
+        return call_compressed(app, environ, respond)
     # waitress has no WebSockets.
     if importlib.util.find_spec("waitress") and not {"simple_websocket", "flask_socketio"} & set(sys.modules):
         import waitress
