@@ -55,13 +55,15 @@ func pythonRuntimes() []BuiltIn {
 			spec.Spec{Title: "Shiny for Python", Port: 8000,
 				Command: launcher.Python("compress.py", "asgi.py", "shiny.py")}),
 		pythonRuntime("streamlit", "93d05f28-4e1c-47ab-a6c9-000000000004", "A Streamlit app.", "streamlit",
-			spec.Spec{Title: "Streamlit", Port: 8501, Command: launcher.Python("compress.py", "asgi.py", "streamlit.py")},
+			spec.Spec{Title: "Streamlit", Port: 8501,
+				Command: launcher.Python("compress.py", "asgi.py", "streamlit.py")},
 			// Without a browser address, Streamlit asks an internet service for the external IP address.
 			`"STREAMLIT_BROWSER_GATHER_USAGE_STATS":"false"`, `"STREAMLIT_BROWSER_SERVER_ADDRESS":"localhost"`,
 			`"STREAMLIT_SERVER_ADDRESS":"0.0.0.0"`, `"STREAMLIT_SERVER_FILE_WATCHER_TYPE":"none"`,
 			`"STREAMLIT_SERVER_HEADLESS":"true"`),
 		pythonRuntime("dash", "7f26b8d4-9a03-4e57-83d2-000000000005", "A Plotly Dash app.", "dash waitress",
-			spec.Spec{Title: "Dash", Port: 8050, Command: launcher.Python("load.py", "compress.py", "wsgi.py", "dash.py")},
+			spec.Spec{Title: "Dash", Port: 8050,
+				Command: launcher.Python("load.py", "compress.py", "wsgi.py", "dash.py")},
 			// HOST is for commands of your own that call run().
 			`"DASH_REQUESTS_PATHNAME_PREFIX":"__KIOSC_BASE_URL__"`, `"HOST":"0.0.0.0"`),
 		pythonRuntime("flask", "1d7c4b60-58e2-4a9f-b3d1-000000000010", "A Flask website or API.", "flask waitress",
