@@ -48,6 +48,7 @@ var restFixtures = map[string]struct{ request, key string }{
 	"tokenSecret": {"POST " + adminAPI + `tokens/create/{user} {"name":"{unique}"}`, "token"},
 
 	"container":    {"POST /containers/api/create/{project}" + newSpec, uuidKey},
+	"appTitle":     {"GET /containers/api/detail/{container}", "title"},
 	"template":     {"POST /containertemplates/api/project/create/{project}" + newSpec, uuidKey},
 	"siteTemplate": {"POST /containertemplates/api/site/create" + newSpec, uuidKey},
 	"link":         {newLink, uuidKey},
