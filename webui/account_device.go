@@ -32,10 +32,47 @@ var deviceLoginTemplate = parse("token_approve.html")
 // Render writes the page.
 func (p deviceLoginPage) Render(w io.Writer) error { return deviceLoginTemplate.Execute(w, p) }
 
+// keyLoginPage asks the user to approve a publishing client, which shows no code to compare.
+type keyLoginPage struct {
+	frame
+	Action, Target, Address string
+	// Elsewhere is set if the request came from another IP address than the browser's.
+	Elsewhere bool
+	Confirm   field
+}
+
+var keyLoginTemplate = parse("token_approve_publishing.html")
+
+// Render writes the page.
+func (p keyLoginPage) Render(w io.Writer) error { return keyLoginTemplate.Execute(w, p) }
+
+func (ui *UI) showKeyLogin(v *request, d people.DeviceLogin) error {
+	project, err := ui.svc.Projects.Head(v.Actor, d.Project)
+	if err != nil {
+		return err
+	}
+	p := keyLoginPage{
+		frame:     ui.frame(v, "Publishing login"),
+		Action:    v.Path(),
+		Target:    project.Title,
+		Address:   d.Address,
+		Elsewhere: d.Address != clientAddress(v.Ctx),
+		Confirm:   field{Name: "confirmed", Label: "I just started this login in RStudio or R", Kind: "check"},
+	}
+	if v.Method() == fiber.MethodPost {
+		p.Confirm.Errors = append(p.Confirm.Errors, "Select this checkbox to approve.")
+		return render(v.Ctx, fiber.StatusBadRequest, p)
+	}
+	return render(v.Ctx, fiber.StatusOK, p)
+}
+
 func (ui *UI) showDeviceLogin(v *request) error {
 	d, err := ui.svc.People.PendingDeviceLogin(v.Actor, v.Params("request"))
 	if err != nil {
 		return err
+	}
+	if d.Project != "" {
+		return ui.showKeyLogin(v, d)
 	}
 	p := deviceLoginPage{
 		frame:   ui.frame(v, "Command-line login"),
@@ -76,7 +113,7 @@ func (ui *UI) decideDeviceLogin(c *fiber.Ctx) error {
 		return err
 	}
 	if approve {
-		ui.setFlash(c, flash{Text: "Login approved. You can return to your terminal."})
+		ui.setFlash(c, flash{Text: "Login approved. You can return to the program that requested it."})
 	} else {
 		ui.setFlash(c, flash{Text: "The login request was denied."})
 	}

@@ -170,7 +170,10 @@ const (
 	ScopeAll     Scope = "all"
 )
 
-// Valid reports whether s is a known scope. The empty scope means ScopeAll.
+// ScopePublish allows only deploying code. It is the scope of every token with a public key, and of no other.
+const ScopePublish Scope = "publish"
+
+// Valid reports whether a token with a secret can have the scope. The empty scope means ScopeAll.
 func (s Scope) Valid() bool { return s == "" || s == ScopeRead || s == ScopeOperate || s == ScopeAll }
 
 // Token is an API token. The secret is shown once; the state has its SHA-256.
@@ -188,6 +191,27 @@ type Token struct {
 	Project string
 	// UsedAt is when it was last used, to within a few minutes; zero for never.
 	UsedAt time.Time
+	// PublicKey is set for a token that has no secret and signs its requests: an RSA key in PKCS #1 form. Hash is then
+	// derived from an ID that the client chose.
+	PublicKey []byte `cbor:",omitempty"`
+}
+
+func (t *Token) needs() FeatureLevel {
+	if t != nil && len(t.PublicKey) > 0 {
+		return Level7
+	}
+	return 0
+}
+
+// checkSigning validates a token with a public key. Its client chooses the hash, so it must not replace another token.
+func (t *Token) checkSigning(tx *Tx) error {
+	if t.Scope != ScopePublish || t.Project == "" {
+		return fault.New(fault.Invalid, "A token with a public key must be limited to publishing to one project.")
+	}
+	if tx.raw(bucketTokens, t.Hash) != nil {
+		return fault.New(fault.Conflict, "A token with this ID already exists. Start the login again.")
+	}
+	return nil
 }
 
 // CredentialUse is the last use of a session, a link's visit or an API token, as one manager has seen it.
@@ -274,10 +298,16 @@ type TokenCreated struct {
 	Token Token
 }
 
+func (c *TokenCreated) needs() FeatureLevel { return c.Token.needs() }
+
 func (c *TokenCreated) apply(tx *Tx) (any, error) {
 	f := validate.New(tx.FeatureLevel())
 	validate.Text(f, "label", c.Token.Name, MaxTokenName)
-	if !c.Token.Scope.Valid() {
+	if len(c.Token.PublicKey) > 0 {
+		if err := c.Token.checkSigning(tx); err != nil {
+			return nil, err
+		}
+	} else if !c.Token.Scope.Valid() {
 		f.Add("scope", "The scope must be read, operate or all.")
 	}
 	if c.Token.Project != "" {

@@ -2,17 +2,19 @@ package state
 
 import "kiosc/cluster/fault"
 
-// ErrDeviceLoginOver rejects a request of "kiosc login" that can no longer be approved or denied.
+// ErrDeviceLoginOver rejects a login request that can no longer be approved or denied.
 var ErrDeviceLoginOver = fault.New(fault.Conflict, "This login request has expired or was already used. "+
-	"Run kiosc login again.")
+	"Start the login again.")
 
-// DeviceLoginDecided approves or denies a request of "kiosc login". Pending requests are not stored. A decided one is
-// stored as a used one-time code, so only the first decision counts.
+// DeviceLoginDecided approves or denies a client's request for a token. Pending requests are not stored. A decided one
+// is stored as a used one-time code, so only the first decision counts.
 type DeviceLoginDecided struct {
 	Request AppCodeUsed
 	// Token is nil for a denial.
 	Token *Token `cbor:",omitempty"`
 }
+
+func (c *DeviceLoginDecided) needs() FeatureLevel { return c.Token.needs() }
 
 func (c *DeviceLoginDecided) apply(tx *Tx) (any, error) {
 	_, err := c.Request.apply(tx)

@@ -191,6 +191,9 @@ func (c *Imported) needs() (level FeatureLevel) {
 	for i := range c.Invites {
 		level = max(level, c.Invites[i].needs())
 	}
+	for i := range c.Tokens {
+		level = max(level, c.Tokens[i].needs())
+	}
 	settings := FeatureLevel(0)
 	for i := range c.Templates {
 		settings = max(settings, c.Templates[i].Spec.Level())

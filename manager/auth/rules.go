@@ -194,6 +194,12 @@ var rights = map[Right]rule{
 	Administer:     {},
 }
 
+// publishing lists the permissions of state.ScopePublish, which is not ordered among the other scopes.
+var publishing = []Right{
+	FindProject, ViewProject, ViewContainer, ViewLogs, CreateContainer, EditContainer, StartContainer, ViewTemplate,
+	ViewSiteTemplate,
+}
+
 // actionRights tells the right that each action needs.
 var actionRights = map[state.Action]Right{
 	state.Start:       StartContainer,
@@ -229,6 +235,8 @@ func InScope(scope state.Scope, right Right) bool {
 		return rights[right].scope != ""
 	case state.ScopeRead:
 		return rights[right].scope == state.ScopeRead
+	case state.ScopePublish:
+		return slices.Contains(publishing, right)
 	}
 	return false
 }

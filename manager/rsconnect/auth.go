@@ -1,6 +1,7 @@
 package rsconnect
 
 import (
+	"crypto/md5"
 	"io"
 	"strings"
 
@@ -26,8 +27,11 @@ func apiKey(c *fiber.Ctx) (token string, ok bool) {
 	return auth.ParseAuthorization(header)
 }
 
-// actor authenticates a request.
+// actor authenticates a request. It must be called only once, because a signature is valid only once.
 func (s *Server) actor(c *fiber.Ctx) (auth.Actor, error) {
+	if signed(c) {
+		return s.signer(c)
+	}
 	if c.Get(fiber.HeaderAuthorization) == "" {
 		return auth.Actor{}, errNoCredentials
 	}
@@ -43,4 +47,9 @@ func (s *Server) actor(c *fiber.Ctx) (auth.Actor, error) {
 }
 
 // body streams the request body. Handlers must read it to its end before they act on it.
-func (s *Server) body(c *fiber.Ctx) io.Reader { return incoming.Body(c) }
+func (s *Server) body(c *fiber.Ctx) io.Reader {
+	if signed(c) {
+		return checkedBody{body: incoming.Body(c), hash: md5.New(), want: checksum(c)}
+	}
+	return incoming.Body(c)
+}

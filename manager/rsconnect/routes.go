@@ -10,6 +10,7 @@ import (
 func (s *Server) Register(app *fiber.App) {
 	api := app.Group(Prefix + ":project<guid>/__api__")
 	api.Get("/server_settings", s.public(serverSettings))
+	api.Post("/tokens", s.public(s.startLogin))
 	api.Get("/users/current", s.private(s.user))
 	api.Get("/v1/user", s.private(s.user))
 

@@ -35,7 +35,7 @@ const (
 
 var (
 	errDeviceLoginInvalid = fault.New(fault.NotFound, "This login request is not valid. Copy the complete URL, or "+
-		"run kiosc login again.")
+		"start the login again.")
 	errDeviceLoginDenied = fault.New(fault.Forbidden, "The login request was denied.")
 	errBrowserOnly       = fault.New(fault.Forbidden, "A login request can only be approved in a browser.")
 )
@@ -51,6 +51,16 @@ type DeviceLogin struct {
 	Hash  []byte        `cbor:"5,keyasint"`
 	// Deadline is when the request expires, in Unix seconds.
 	Deadline int64 `cbor:"6,keyasint"`
+	// Project and PublicKey are set only by StartKeyLogin.
+	Project   string `cbor:"7,keyasint,omitempty"`
+	PublicKey []byte `cbor:"8,keyasint,omitempty"`
+}
+
+func (d DeviceLogin) tokenName() string {
+	if d.PublicKey != nil {
+		return "RStudio (" + d.Address + ")"
+	}
+	return "kiosc login (" + d.Device + ")"
 }
 
 // UserCode is shown in both the terminal and the browser, for the user to compare. It is not a secret.
@@ -75,15 +85,7 @@ type DeviceCodes struct {
 
 // StartDeviceLogin creates a request for a token. in.Name is the name of the device; in.Project is not supported.
 func (s *Service) StartDeviceLogin(in TokenInput, address string) (codes DeviceCodes, err error) {
-	if err := cmp.Or(in.check(), s.admits()); err != nil {
-		return codes, err
-	}
-	if err := s.store.View(func(tx *state.Tx) error {
-		if tx.FeatureLevel() < state.LevelOf(&state.DeviceLoginDecided{}) {
-			return consensus.ErrTooEarly
-		}
-		return nil
-	}); err != nil {
+	if err := cmp.Or(in.check(), s.canApprove(state.Token{})); err != nil {
 		return codes, err
 	}
 	secret, hash := auth.NewSecret(auth.TokenPrefix)
@@ -103,6 +105,18 @@ func (s *Service) StartDeviceLogin(in TokenInput, address string) (codes DeviceC
 	return codes, err
 }
 
+// canApprove fails if the cluster could not store the approval of such a token now.
+func (s *Service) canApprove(t state.Token) error {
+	if err := s.admits(); err != nil {
+		return err
+	}
+	level, err := s.store.FeatureLevel()
+	if err == nil && level < state.LevelOf(&state.DeviceLoginDecided{Token: &t}) {
+		return consensus.ErrTooEarly
+	}
+	return err
+}
+
 // PendingDeviceLogin opens a sealed request that the actor can still approve or deny.
 func (s *Service) PendingDeviceLogin(a auth.Actor, request string) (d DeviceLogin, err error) {
 	if err := a.CheckOwn(auth.ManageTokens); err != nil {
@@ -118,6 +132,9 @@ func (s *Service) PendingDeviceLogin(a auth.Actor, request string) (d DeviceLogi
 		if deadline := time.Unix(d.Deadline, 0); !deadline.After(time.Now()) || tx.CodeUsed(d.Hash, deadline) {
 			return state.ErrDeviceLoginOver
 		}
+		if d.Project != "" {
+			return a.Check(tx, d.Project, auth.EditContainer)
+		}
 		return nil
 	})
 }
@@ -131,7 +148,8 @@ func (s *Service) DecideDeviceLogin(ctx context.Context, a auth.Actor, request s
 	decided := &state.DeviceLoginDecided{
 		Request: state.AppCodeUsed{ID: d.Hash, ExpiresAt: time.Unix(d.Deadline, 0).UTC(), At: timeline.Now()},
 	}
-	token, e := newToken(a, a, TokenInput{Name: "kiosc login (" + d.Device + ")", Life: d.Life, Scope: d.Scope}, d.Hash)
+	token, e := newToken(a, a, TokenInput{Name: d.tokenName(), Life: d.Life, Scope: d.Scope, Project: d.Project}, d.Hash)
+	token.PublicKey = d.PublicKey
 	if approve {
 		decided.Token = &token
 	} else {

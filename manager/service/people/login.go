@@ -159,24 +159,34 @@ func sessionGrant(tx *state.Tx, hash []byte) (grant, bool, error) {
 	return grant{user: s.User, until: s.ExpiresAt, used: s.LastUse()}, ok, err
 }
 
+// tokenGrant ignores tokens with a public key, whose hash is not that of a secret.
 func tokenGrant(tx *state.Tx, hash []byte) (grant, bool, error) {
 	t, ok, err := tx.Token(hash)
-	return grant{user: t.User, until: t.ExpiresAt, scope: t.Scope, project: t.Project}, ok, err
+	return grantOf(t), ok && len(t.PublicKey) == 0, err
+}
+
+func grantOf(t state.Token) grant {
+	return grant{user: t.User, until: t.ExpiresAt, scope: t.Scope, project: t.Project}
 }
 
 var ErrNotLoggedIn = fault.New(fault.Unauthenticated, "You are not logged in, or your session has expired.")
 
 // ByHash also returns until when the actor may act, or the zero time for always.
 func (s *Service) ByHash(hash []byte, api bool) (a auth.Actor, until time.Time, err error) {
+	if api {
+		return s.byGrant(hash, api, tokenGrant)
+	}
+	return s.byGrant(hash, api, sessionGrant)
+}
+
+// byGrant returns the actor of the credential that find returns, if it has not expired and its user is active.
+func (s *Service) byGrant(hash []byte, api bool,
+	find func(*state.Tx, []byte) (grant, bool, error)) (a auth.Actor, until time.Time, err error) {
 	if len(hash) == 0 {
 		return a, until, ErrNotLoggedIn
 	}
 	if err := s.cfg.Node.Serviceable(); err != nil {
 		return a, until, err
-	}
-	find := sessionGrant
-	if api {
-		find = tokenGrant
 	}
 	err = s.store.View(func(tx *state.Tx) error {
 		g, ok, err := find(tx, hash)

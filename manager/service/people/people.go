@@ -5,8 +5,8 @@
 // callers.
 //
 // Invariants:
-//   - An actor requires a credential verified here: a password, session, API token or share link, or the confirmation
-//     of a configured directory or provider.
+//   - An actor requires a credential verified here: a password, session, API token, signature or share link, or the
+//     confirmation of a configured directory or provider.
 //   - An unknown user gets the same response as a wrong password, in the same time.
 package people
 
