@@ -13,7 +13,6 @@ import (
 	"os/exec"
 	"path/filepath"
 	"regexp"
-	"runtime"
 	"slices"
 	"strings"
 	"syscall"
@@ -28,25 +27,22 @@ import (
 )
 
 const (
-	micromambaArchive = "micromamba-2.9.0-0.tar.bz2"
-	addedPackage      = "ggrepel"
-	mebibyte          = 1 << 20
+	addedPackage = "ggrepel"
+	mebibyte     = 1 << 20
 )
 
 var interpreterLine = regexp.MustCompile(`Interpreter: R (\d+\.\d+)`)
 
 type bench struct {
 	*testing.B
-	mirror     *mirror.Server
-	micromamba string
-	samples    map[string][]float64
+	mirror  *mirror.Server
+	samples map[string][]float64
 }
 
 // BenchmarkTidyverse reports medians. Each round has a new site and empty package caches. The first one on a machine
 // also fills the mirror, so use at least three. A deployment is timed until the app's process has started.
 func BenchmarkTidyverse(b *testing.B) {
 	m := &bench{B: b, mirror: mirror.Start(b), samples: make(map[string][]float64)}
-	m.fetchMicromamba()
 	for b.Loop() {
 		m.withMicromamba(m.withKiosc())
 	}
@@ -75,22 +71,12 @@ func begin() time.Time {
 	return time.Now()
 }
 
-func (m *bench) channel() string { return m.mirror.URL + mirror.Conda + "/conda-forge" }
-
-func (m *bench) fetchMicromamba() {
-	dir, platform := m.TempDir(), map[string]string{"amd64": "linux-64", "arm64": "linux-aarch64"}[runtime.GOARCH]
-	m.run(exec.Command("sh", "-c", `curl -fsS --noproxy '*' "$0" | tar -xjC "$1" bin/micromamba`,
-		m.channel()+"/"+platform+"/"+micromambaArchive, dir))
-	m.micromamba = filepath.Join(dir, "bin/micromamba")
-}
-
 func (m *bench) withMicromamba(version string) {
 	root := m.TempDir()
 	defer os.RemoveAll(root)
 	create := func(name string, more ...string) {
-		cmd := exec.Command(m.micromamba, append([]string{"create", "--yes", "--no-rc", "--name", name,
-			"--override-channels", "--channel", m.channel(), "r-base=" + version, "r-shiny", "r-tidyverse"}, more...)...)
-		cmd.Env = []string{"HOME=" + root, "MAMBA_ROOT_PREFIX=" + root, "PATH=/usr/bin:/bin"}
+		specs := append([]string{"r-base=" + version, "r-shiny", "r-tidyverse"}, more...)
+		cmd := m.mirror.CreateEnvironment(root, name, specs...)
 		began := begin()
 		m.run(cmd)
 		m.record("micromamba-"+name+"-s", time.Since(began).Seconds())
