@@ -55,7 +55,7 @@ func TestRSConnect(t *testing.T) {
 
 	key := strings.TrimSpace(k.CLI("token", "create", "--user", "admin"))
 	r.run(`addServer("%s/publish/%s", "kiosc"); connectApiUser("key", "kiosc", %q)`, b.base, k.Project(), key)
-	if os.Getenv("NOSIGN") != "" { r.run(`connectApiUser("signed", "kiosc", %q)`, key) } else { r.connectUser(k, b, "signed") } // DEBUG
+	r.connectUser(k, b, "signed")
 
 	const deployApp = `Sys.setenv(GREETING = %q)
 		stopifnot(deployApp("squares", appTitle = "Squares", envVars = "GREETING", account = %q, forceUpdate = TRUE))`
@@ -139,18 +139,14 @@ func (r *rClient) command(format string, args ...any) *exec.Cmd {
 
 func (r *rClient) run(format string, args ...any) string {
 	r.Helper()
-	began := time.Now()
 	out, err := r.command(format, args...).CombinedOutput()
-	r.Logf("DEBUG %v %v %s", time.Now(), time.Since(began), out)
 	require.NoError(r, err, "%s", out)
 	return string(out)
 }
 
 func (r *rClient) fail(format string, args ...any) string {
 	r.Helper()
-	began := time.Now()
 	out, err := r.command(format, args...).CombinedOutput()
-	r.Logf("DEBUG %v %v %s", time.Now(), time.Since(began), out)
 	require.Error(r, err, "%s", out)
 	return string(out)
 }
