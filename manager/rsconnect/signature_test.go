@@ -9,7 +9,6 @@ import (
 	"crypto/x509"
 	"encoding/base64"
 	"encoding/json"
-	"log/slog"
 	"math/big"
 	"net/http"
 	"strings"
@@ -17,7 +16,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/gofiber/fiber/v2"
 	"github.com/google/uuid"
 	"github.com/stretchr/testify/require"
 
@@ -43,12 +41,7 @@ type signingClient struct {
 }
 
 func newSigningClient(t *testing.T) *signingClient {
-	t.Parallel()
-	s := managertest.New(t, service.Config{})
-	s.Fill()
-	app := managertest.NewApp(fiber.DefaultErrorHandler)
-	rsconnect.New(s.Service, rsconnect.Options{Logger: slog.New(slog.DiscardHandler)}).Register(app)
-	s.Serve(app, func() {})
+	s := newSite(t)
 	key, err := clientKey()
 	require.NoError(t, err)
 	return &signingClient{Site: s, key: key, id: "T0123456789abcdef0123456789abcdef", project: s.Project}

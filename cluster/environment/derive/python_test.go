@@ -95,6 +95,13 @@ var requirementsExamples = []example{{
 	files: files{"deps.txt": "a", "manifest.json": `{"metadata": {"appmode": "python-dash"},
 		"python": {"version": "3.11.7", "package_manager": {"package_file": "deps.txt"}}}`},
 	packages: "a", interpreter: "3.11.7 from manifest.json",
+}, {
+	name: "manifest of a publishing client",
+	files: files{"requirements.txt": "a==2", "environment.yml": "dependencies: [python=3.9, b]",
+		".python-version": "3.11", "manifest.json": `{"kiosc_published": true, "metadata": {"appmode": "python-dash"},
+		"environment": {"python": {"requires": "~=3.11.0"}},
+		"python": {"version": "3.11.7", "package_manager": {"package_file": "requirements.txt"}}}`},
+	packages: "a==2", interpreter: "3.11.7 from manifest.json", warnings: []string{"environment.yml: Not used"},
 }}
 
 func projectExamples() []example {

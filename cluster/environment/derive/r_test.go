@@ -95,6 +95,12 @@ var rDeclarationExamples = []example{{
 		assert.False(t, r.Unnamed)
 	},
 }, {
+	name: "manifest of a publishing client",
+	files: files{"renv.lock": `{"R": {"Version": "4.1.0"}, "Packages": {"DT": {"Version": "0.20"}}}`,
+		"manifest.json": `{"kiosc_published": true, "platform": "4.3.2", "metadata": {"appmode": "shiny"},
+		"packages": {"DT": {"Source": "CRAN", "description": {"Version": "0.33"}}}}`},
+	packages: "DT==0.33", interpreter: "4.3.2 from manifest.json",
+}, {
 	name: "outdated manifest",
 	files: files{"app.R": "library(DT)", "manifest.json": `{"platform": "3.5.0", "metadata": {"appmode": "shiny"},
 		"packages": {"DT": {"Source": "CRAN", "description": {"Version": "0.4"}}}}`},

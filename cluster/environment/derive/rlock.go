@@ -10,6 +10,7 @@ import (
 
 	"kiosc/cluster/environment"
 	"kiosc/cluster/msg"
+	"kiosc/cluster/textfile"
 )
 
 // The repositories that every R environment has, and that a site's mirrors replace.
@@ -158,7 +159,7 @@ const ManifestDecides = "kiosc_published"
 func (p *planner) readDecidingManifest() bool {
 	const file = "manifest.json"
 	raw, _ := p.content(file, maxLock, &p.codeRead)
-	if !strings.Contains(string(raw), ManifestDecides) {
+	if text, _ := textfile.Decode(raw); !strings.Contains(string(text), ManifestDecides) {
 		return false
 	}
 	m, _ := p.parseManifest(file)
@@ -170,10 +171,12 @@ func (p *planner) readDecidingManifest() bool {
 			return false
 		}
 		p.declared[language] = file
+		p.settled["renv.lock"] = true // the client has built the manifest from it
 	case !p.readManifestRequirements(file):
 		return false
 	default:
 		p.readManifestPython(file)
+		p.settled[".python-version"] = m.Environment.Python.Requires != "" // the client has copied it there
 	}
 	return true
 }

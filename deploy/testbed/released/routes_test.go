@@ -16,6 +16,7 @@ import (
 	"kiosc/manager/api"
 	"kiosc/manager/external/oidc"
 	"kiosc/manager/managertest"
+	"kiosc/manager/rsconnect"
 	"kiosc/manager/service"
 	"kiosc/proxy"
 	"kiosc/webui"
@@ -43,6 +44,7 @@ func router(t *testing.T) (*fiber.App, *api.API) {
 	t.Cleanup(ui.Close)
 	app := fiber.New()
 	rest.Register(app)
+	rsconnect.New(site.Service, rsconnect.Options{Logger: logger}).Register(app)
 	ui.Register(app)
 	return app, rest
 }

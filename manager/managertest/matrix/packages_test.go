@@ -148,9 +148,10 @@ func TestImportsPointOneWay(t *testing.T) {
 		},
 	}
 	never := map[string][]string{
-		"manager/api": {"cluster/consensus", "cluster/wire", "agent", "webui"},
-		"webui":       {"cluster/consensus", "cluster/wire", "agent", "manager/api"},
-		"manager/web": {"agent", "webui", "manager/cli", "manager/settings"},
+		"manager/api":       {"cluster/consensus", "cluster/wire", "agent", "webui"},
+		"manager/rsconnect": {"cluster/consensus", "cluster/wire", "agent", "webui", "manager/api"},
+		"webui":             {"cluster/consensus", "cluster/wire", "agent", "manager/api"},
+		"manager/web":       {"agent", "webui", "manager/cli", "manager/settings"},
 
 		"manager/control/dispatch": {"cluster/oci", "manager/control/imagecopy"},
 	}
