@@ -175,7 +175,7 @@ func (ui *UI) showCreate(v *request) error {
 		return err
 	}
 	if len(v.Request().URI().QueryString()) == 0 {
-		return ui.showStart(v, p)
+		return ui.showStart(v, p, false)
 	}
 	spec := ui.svc.Apps.NewSpec()
 	if err := errors.Join(ui.fill(v, &p, &spec), ui.prefill(v, &p, &spec)); err != nil {

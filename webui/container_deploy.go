@@ -23,6 +23,7 @@ const deployPath = "/containers/deploy/"
 func (ui *UI) registerDeploy(app *fiber.App) {
 	app.Post(selectCodePath+":project<guid>", ui.uploading(ui.selectCode))
 	app.Post(uploadCodePath+":project<guid>", ui.uploading(ui.uploadCode))
+	app.Get(deployPath+":project<guid>", ui.page(ui.showClients))
 	app.Post(deployPath+":project<guid>", ui.page(ui.deploy))
 	app.Get(codePath+":container", ui.page(ui.showCode))
 	app.Get(codePath+":container/download", ui.page(ui.downloadCode))

@@ -17,6 +17,7 @@ type startPage struct {
 	// Blank is the URL of the empty form.
 	Blank  string
 	Drop   dropZone
+	Guide  clientGuide
 	Groups []cardGroup
 	// Others are the templates of other projects.
 	Others []templateCard
@@ -32,7 +33,7 @@ type templateCard struct {
 	About, Runtime     msg.Text
 }
 
-var startTemplate = parse("create.html", "cards.html", "drop.html")
+var startTemplate = parse("create.html", "cards.html", "drop.html", "clients.html")
 
 // Render writes the page.
 func (p startPage) Render(w io.Writer) error { return startTemplate.Execute(w, p) }
@@ -50,13 +51,15 @@ func cardOf(t templates.TemplateView, href string) templateCard {
 const maxCardText = 300
 
 // showStart offers the templates that lead to a form.
-func (ui *UI) showStart(v *request, form specPage) error {
+func (ui *UI) showStart(v *request, form specPage, openGuide bool) error {
 	all, err := ui.offeredTemplates(v, form.Project)
 	if err != nil {
 		return err
 	}
 	p := startPage{frame: form.frame, Trail: form.Trail, Blank: form.Action + "?blank=true"}
 	p.Drop = dropZone{CSRF: p.CSRF, Project: form.Project}
+	p.Guide = ui.clientGuide(v, form.Project)
+	p.Guide.Open = openGuide
 	p.Groups = []cardGroup{{Title: "Project templates"}, {Title: "Site templates"}, {Title: "Built-in templates"}}
 	project, site, builtIn := &p.Groups[0].Cards, &p.Groups[1].Cards, &p.Groups[2].Cards
 	for _, t := range all {

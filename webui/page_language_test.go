@@ -132,7 +132,7 @@ func TestGermanPagesHaveNoEnglish(t *testing.T) {
 	for _, path := range []string{"/project/", "/apps/", "/project/PROJECT", "/project/members/PROJECT",
 		"/project/members/transfer/PROJECT", "/project/update/PROJECT", "/project/delete/PROJECT", "/project/create",
 		"/project/invites/create/PROJECT", "/containers/PROJECT", "/containers/create/PROJECT",
-		"/containers/create/PROJECT?blank=true",
+		"/containers/create/PROJECT?blank=true", "/containers/deploy/PROJECT",
 		"/containers/update/" + fresh, "/containers/detail/" + fresh, "/containers/detail/" + running,
 		"/containers/logs/" + fresh, "/containers/settings/" + fresh, "/containers/volumes/" + fresh,
 		"/containers/instances/" + fresh, "/containers/packages/" + fresh,

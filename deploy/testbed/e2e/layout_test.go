@@ -251,7 +251,7 @@ func fillForLayout(k *testbed.Kiosc, b *browser) []string {
 	for _, page := range []string{"/project/", "/project/update/", "/project/delete/", "/project/members/",
 		"/project/members/transfer/", "/project/invites/create/", "/containers/", "/containers/create/",
 		"/containers/registries/", "/containertemplates/project/", "/files/", "/timeline/",
-		"/notices/mails/", "/containers/import/", "/project/network/"} {
+		"/notices/mails/", "/containers/import/", "/project/network/", "/containers/deploy/"} {
 		pages = append(pages, page+project)
 	}
 	k.CLI("task", "run", "check")

@@ -170,8 +170,9 @@ var containerOperations = []operation{
 			_, err := c.Service.Apps.CreateContainer(c.ctx, a, c.place.id, apps.ContainerInput{Spec: validSpec()})
 			return err
 		},
-		rest:  []string{`POST /containers/api/create/{project} {"title":"{n}","repository":"nginx"}`},
-		pages: []string{"GET /containers/create/{project}", "POST /containers/create/{project} " + specForm}},
+		rest: []string{`POST /containers/api/create/{project} {"title":"{n}","repository":"nginx"}`},
+		pages: []string{"GET /containers/create/{project}", "GET /containers/deploy/{project}",
+			"POST /containers/create/{project} " + specForm}},
 	{name: "look for an image", right: auth.CreateContainer,
 		call: func(c *cell, a auth.Actor) error {
 			_, err := c.Service.Images.FindImage(c.ctx, a, c.place.id, validSpec())
