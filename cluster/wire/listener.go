@@ -118,15 +118,20 @@ func (l *Listener) Handle(protocol string, h Handler) {
 // Serve accepts connections until ctx ends, then closes the port and waits for all handlers.
 func (l *Listener) Serve(ctx context.Context) error {
 	ctx, cancel := context.WithCancel(ctx)
-	stop := context.AfterFunc(ctx, func() { l.Listener.Close() })
 	var running sync.WaitGroup
 	defer running.Wait()
-	defer stop()
 	defer cancel()
+	running.Go(func() { // Accept returns before Close has released the port
+		<-ctx.Done()
+		l.Listener.Close()
+	})
 	room := make(chan struct{}, maxHandshakes)
 	for {
 		conn, err := l.Listener.Accept()
 		if ctx.Err() != nil {
+			if err == nil {
+				conn.Close()
+			}
 			return nil
 		}
 		if errors.Is(err, net.ErrClosed) {

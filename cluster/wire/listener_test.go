@@ -6,7 +6,10 @@ import (
 	"crypto/x509"
 	"errors"
 	"io"
+	"log/slog"
+	"net"
 	"os"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -206,4 +209,27 @@ func TestRaftLayer(t *testing.T) {
 	require.NoError(t, layer.Close())
 	_, err = layer.Accept()
 	require.Error(t, err)
+}
+
+// slowClose interrupts Accept before it has released the port, as the operating system does.
+type slowClose struct {
+	net.Listener
+	released atomic.Bool
+}
+
+func (l *slowClose) Close() error {
+	defer l.released.Store(true)
+	defer time.Sleep(50 * time.Millisecond)
+	return l.Listener.Close()
+}
+
+func TestServe_ReleasesThePortBeforeItReturns(t *testing.T) {
+	l, err := Listen("127.0.0.1:0", identity(t, newCA(t), pki.RoleManager, "m1"), slog.New(slog.DiscardHandler))
+	require.NoError(t, err)
+	port := &slowClose{Listener: l.Listener}
+	l.Listener = port
+	ctx, cancel := context.WithCancel(t.Context())
+	cancel()
+	require.NoError(t, l.Serve(ctx))
+	require.True(t, port.released.Load())
 }
