@@ -205,7 +205,8 @@ func (in invariants) deployment(c *Container) {
 	for _, one := range all {
 		if one.Trial {
 			require.True(in, d.Trying(), "a trial instance outlives its trial")
-			require.Equal(in, c.Revision, one.Revision)
+			// A restore revises a container that is being deleted, whose trial the next reconciliation abandons.
+			require.True(in, c.Revision == one.Revision || c.Status.deleting(), "a trial instance is outdated")
 			require.Empty(in, one.Visitor)
 		}
 	}

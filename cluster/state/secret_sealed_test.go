@@ -45,6 +45,9 @@ func (f *fixture) secrets(sealed func(context string) []byte) map[string]string 
 		},
 	})
 	f.must(&state.ManagerSecretSet{Name: "certificates", Sealed: seal(state.ManagerSecretContext("certificates"))})
+	draft := state.DeploymentDraft{Project: "p1", App: "c1", User: "u1", At: t0}
+	draft.Sealed = seal(draft.Context())
+	f.must(&state.DeploymentDraftSaved{Draft: draft})
 	return all
 }
 
