@@ -40,7 +40,8 @@ func (c *tagCache) of(name string, f *os.File) (tag string, isUTF8 bool, err err
 	t := c.entry(name)
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	if t.of == nil || !os.SameFile(t.of, info) || t.of.Size() != info.Size() || !t.of.ModTime().Equal(info.ModTime()) {
+	if t.of == nil || !os.SameFile(t.of, info) || t.of.Size() != info.Size() || !t.of.ModTime().Equal(info.ModTime()) ||
+		changeTime(t.of) != changeTime(info) {
 		sum := sha256.New()
 		content := io.NewSectionReader(f, 0, info.Size())
 		_, err := io.Copy(io.Discard, transform.NewReader(io.TeeReader(content, sum), encoding.UTF8Validator))

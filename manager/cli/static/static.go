@@ -163,7 +163,7 @@ func (s *site) serveFile(w http.ResponseWriter, r *http.Request, name string) {
 		kind = strings.TrimSuffix(kind, utf8)
 	}
 	w.Header().Set("Content-Type", kind)
-	if s.gzip.serve(w, r, f, tag) {
+	if serveShinyliveLoader(w, r, name, f) || s.gzip.serve(w, r, f, tag) {
 		return
 	}
 	// Deployed files all have the same time, so If-Modified-Since would hide a new version.

@@ -3,13 +3,17 @@ package static_test
 import (
 	"compress/gzip"
 	"context"
+	"crypto/rand"
 	"io"
 	"net/http"
 	"net/http/httptest"
 	"os"
 	"path/filepath"
+	"strconv"
 	"strings"
+	"sync"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 
@@ -144,11 +148,7 @@ func TestStatic_Compresses(t *testing.T) {
 	}
 	for _, want := range []string{text.String(), text.String(), text.String() + "changed"} {
 		require.NoError(t, os.WriteFile(filepath.Join(s.dir, "a.js"), []byte(want), 0o644))
-		body, err := gzip.NewReader(get("/a.js").Body)
-		require.NoError(t, err)
-		got, err := io.ReadAll(body)
-		require.NoError(t, err)
-		require.True(t, want == string(got))
+		require.True(t, want == gunzip(t, get("/a.js")))
 	}
 	tag := get("/a.js").Header().Get("ETag")
 	require.Equal(t, 304, get("/a.js", "If-None-Match", tag).Code)
@@ -167,4 +167,58 @@ func TestStatic_SinglePageFallback(t *testing.T) {
 	require.Equal(t, 404, s.get("/cells/0.0", "Accept", "*/*").Code)
 	require.Equal(t, 404, s.get("/cells.zarr/0.0", "Accept", "text/html").Code)
 	require.Equal(t, 404, s.get("/data.csv", "Accept", "text/html").Code)
+}
+
+func gunzip(t *testing.T, response *httptest.ResponseRecorder) string {
+	body, err := gzip.NewReader(response.Body)
+	require.NoError(t, err)
+	text, err := io.ReadAll(body)
+	require.NoError(t, err)
+	return string(text)
+}
+
+func TestStatic_ConcurrentFirstRequests(t *testing.T) {
+	var text strings.Builder
+	for range 20_000 {
+		text.WriteString(rand.Text())
+	}
+	s := serve(t, "", "a.js", text.String())
+	responses := make([]*httptest.ResponseRecorder, 16)
+	var visitors sync.WaitGroup
+	for i := range responses {
+		visitors.Go(func() { responses[i] = s.get("/a.js", "Accept-Encoding", "gzip") })
+	}
+	visitors.Wait()
+	for _, response := range responses {
+		require.True(t, text.String() == gunzip(t, response))
+	}
+}
+
+func TestStatic_RewriteWithTheSameSizeAndTime(t *testing.T) {
+	s := serve(t, "", "a.csv", "")
+	rewrite := func(digit string) bool {
+		name, text := filepath.Join(s.dir, "a.csv"), strings.Repeat(digit, 2000)
+		require.NoError(t, os.WriteFile(name, []byte(text), 0o644))
+		require.NoError(t, os.Chtimes(name, time.Time{}, time.Unix(1, 0)))
+		return text == gunzip(t, s.get("/a.csv", "Accept-Encoding", "gzip"))
+	}
+	require.True(t, rewrite("1"))
+	for began := time.Now(); !rewrite("2"); { // until the file system's clock has ticked
+		require.Less(t, time.Since(began), 10*time.Second, "the old content is still served")
+	}
+}
+
+func TestStatic_ShinyliveRegistersAClassicWorker(t *testing.T) {
+	const loader = "/shinylive/load-shinylive-sw.js"
+	for _, script := range []string{`sw.register(c,{type:"module"}).then(f)`, `sw.register(path, { type: "module" })`} {
+		s := serve(t, "", loader, script, "other.js", script)
+		got, other := s.get(loader), s.get("/other.js")
+		require.Equal(t, strings.Replace(script, "module", "classic", 1), got.Body.String())
+		require.Equal(t, strconv.Itoa(got.Body.Len()), got.Header().Get("Content-Length"))
+		require.Equal(t, script, other.Body.String())
+		require.Equal(t, 304, s.get(loader, "If-None-Match", got.Header().Get("ETag")).Code)
+		require.Equal(t, 200, s.get(loader, "If-None-Match", other.Header().Get("ETag")).Code, "cached before an upgrade")
+	}
+	large := strings.Repeat("x", 100_000)
+	require.True(t, large == serve(t, "", loader, large).get(loader).Body.String())
 }

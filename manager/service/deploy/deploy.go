@@ -178,7 +178,7 @@ func (p *plan) result() Result {
 	if p.runtime != nil {
 		r.Runtime = p.runtime.Name
 	}
-	r.Warnings = slices.Concat(p.warnings, p.summary.Warnings, shinyliveWarnings(p.code.index))
+	r.Warnings = slices.Concat(p.warnings, p.summary.Warnings, shinyliveWarnings(p.Spec, p.code.index))
 	if missing := p.lockFileWarning(); missing != "" {
 		r.Warnings = append(r.Warnings, missing)
 	}
