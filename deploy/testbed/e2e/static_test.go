@@ -8,6 +8,7 @@ import (
 	"os"
 	"path/filepath"
 	"regexp"
+	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -21,6 +22,10 @@ func TestStatic_ServesAReportWithoutARegistry(t *testing.T) {
 	dir := t.TempDir()
 	require.NoError(t, os.Mkdir(filepath.Join(dir, "data"), 0o755))
 	require.NoError(t, os.WriteFile(filepath.Join(dir, "data", "font.woff2"), []byte("0123456789"), 0o600))
+	table := strings.Repeat("TP53,0.05\n", 1000)
+	for name, text := range map[string]string{"data/table.csv": table, "data/.zarray": "{}", "404.html": "gone"} {
+		require.NoError(t, os.WriteFile(filepath.Join(dir, name), []byte(text), 0o600))
+	}
 	deploy := func(report string) {
 		require.NoError(t, os.WriteFile(filepath.Join(dir, "multiqc_report.html"), []byte(report), 0o600))
 		k.CLI("deploy", dir, "--project", k.Project(), "--title", "Report", "--wait=2m")
@@ -50,6 +55,17 @@ func TestStatic_ServesAReportWithoutARegistry(t *testing.T) {
 	listing, body := get("data", "Accept", "text/html")
 	require.Equal(t, app+"data/", listing.Request.URL.Path)
 	require.Contains(t, body, "font.woff2")
+	compressed, body := get("data/table.csv", "Accept", "*/*") // the client requests and decodes gzip
+	require.Equal(t, []any{true, table}, []any{compressed.Uncompressed, body})
+	cached, _ = get("data/table.csv", "If-None-Match", compressed.Header.Get("ETag"))
+	require.Equal(t, http.StatusNotModified, cached.StatusCode)
+	part, body = get("data/table.csv", "Range", "bytes=10-13")
+	require.Equal(t, []any{"bytes 10-13/10000", "TP53"}, []any{part.Header.Get("Content-Range"), body})
+	_, body = get("data/.zarray", "Accept", "*/*")
+	require.Equal(t, "{}", body)
+	missing, body := get("data/0.0", "Accept", "text/html")
+	require.Equal(t, http.StatusNotFound, missing.StatusCode)
+	require.Contains(t, body, "gone")
 	_, body, err := k.Fetch(app)
 	require.NoError(t, err)
 	require.NotEqual(t, "first", body, "it needs a login")

@@ -62,7 +62,29 @@ func newSurvey(all []templates.Runtime, index bundle.Index, hits bundle.Hits) (*
 		s.signs[bundle.AppCode] = append(s.signs[bundle.AppCode], unread)
 	}
 	s.applySigns()
+	s.dropErrorPages()
 	return s, nil
+}
+
+// dropErrorPages keeps 404.html from competing with a report for the start page.
+func (s *survey) dropErrorPages() {
+	var kept []bundle.Finding
+	hasReport := false
+	for _, f := range s.findings {
+		if f.Runtime == staticRuntime {
+			f.Files = slices.DeleteFunc(slices.Clone(f.Files), func(file string) bool {
+				return path.Base(file) == "404.html"
+			})
+			if len(f.Files) == 0 {
+				continue
+			}
+			hasReport = true
+		}
+		kept = append(kept, f)
+	}
+	if hasReport {
+		s.findings = kept
+	}
 }
 
 // applySigns corrects the findings by what the rule of a single runtime cannot express.
