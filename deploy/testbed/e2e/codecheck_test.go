@@ -40,7 +40,8 @@ func TestCodeCheck_Shiny(t *testing.T) {
 		"server.R", shinyServer(`observe(if (input$n != 3 || input$s != "a" || months(input$d) != "January") stop())
 		output$good <- renderText("fine")
 		output$bad <- renderText(stop("no plot for ", Sys.getenv("TOKEN")))
-		output$waits <- renderText(validate("choose a file"))`))
+		output$waits <- renderText(validate("choose a file"))`),
+		".Rprofile", `source("renv/activate.R")`) // that script is missing
 	log := strings.Join(k.Log(f.id()), "\n")
 	require.Contains(t, log, "A part of the start page shows an error: bad: no plot for ***.")
 	require.NotContains(t, log, "choose a file")

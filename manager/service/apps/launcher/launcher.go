@@ -20,10 +20,15 @@ func Python(names ...string) string {
 	return "python3 -c " + quoted(append([]string{"common.py"}, names...))
 }
 
+// provideActivate keeps R from exiting if .Rprofile sources renv's script, but the folder lacks it. The script has
+// nothing to do, because Kiosc installs the packages. quarto.sh has the same line.
+const provideActivate = `! grep -qs renv/activate.R .Rprofile || { mkdir -p renv && touch -a renv/activate.R; }`
+
 // R returns a command that runs the named scripts. The shell passes them in a variable, because Rscript splits and
 // limits the text of -e.
 func R(names ...string) string {
-	return `sh -c 'LAUNCHER=$0 exec Rscript -e "eval(parse(text = Sys.getenv(\"LAUNCHER\")))"' ` + quoted(names)
+	return `sh -c '` + provideActivate +
+		`; LAUNCHER=$0 exec Rscript -e "eval(parse(text = Sys.getenv(\"LAUNCHER\")))"' ` + quoted(names)
 }
 
 // JupyterConfig returns the start of a command. It adds the named scripts to the configuration of a Jupyter server,
