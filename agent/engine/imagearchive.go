@@ -13,6 +13,7 @@ import (
 	"strconv"
 
 	"kiosc/cluster/msg"
+	"kiosc/cluster/oci"
 	"kiosc/cluster/wire"
 )
 
@@ -171,8 +172,7 @@ func checkArchitecture(config []byte) error {
 	if json.Unmarshal(config, &image) != nil {
 		return errBadArchive
 	}
-	switch image.Architecture + " on " + runtime.GOARCH {
-	case runtime.GOARCH + " on " + runtime.GOARCH, " on " + runtime.GOARCH, "386 on amd64", "arm on arm64":
+	if oci.RunsOn(image.Architecture, runtime.GOARCH) {
 		return nil
 	}
 	return msg.Error(msg.New("the image is built for the CPU architecture %s, and this Docker host has %s",

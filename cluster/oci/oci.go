@@ -73,6 +73,11 @@ type Config struct {
 // Platform returns a name such as linux/amd64.
 func (c Config) Platform() string { return fmt.Sprintf("%.20s/%.20s", c.OS, c.Architecture) }
 
+// RunsOn reports whether a host can run an image, given their CPU architectures as in GOARCH.
+func RunsOn(image, host string) bool {
+	return image == "" || image == host || image == "386" && host == "amd64" || image == "arm" && host == "arm64"
+}
+
 // ParseConfig reads an image's configuration.
 func ParseConfig(content []byte) (Config, error) {
 	// Decoded as a v1.ConfigFile, a long history would take a hundred times its size.

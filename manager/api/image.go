@@ -4,6 +4,7 @@ import (
 	"github.com/gofiber/fiber/v2"
 
 	"kiosc/cluster/fault"
+	"kiosc/cluster/msg"
 	"kiosc/cluster/oci"
 	"kiosc/cluster/state"
 	"kiosc/manager/auth"
@@ -67,6 +68,7 @@ func asImage(i images.Image) client.Image {
 		PushedBy: i.User,
 		UsedBy:   i.UsedBy,
 		Created:  timestamp(i.At),
+		Warnings: msg.Strings(i.Warnings),
 	}
 }
 

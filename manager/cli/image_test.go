@@ -100,6 +100,24 @@ func TestImagePush_SendsOnlyMissingLayers(t *testing.T) {
 	require.Equal(t, []uint16{8080}, found.Ports)
 }
 
+func TestImagePush_WarnsIfNoHostHasTheArchitecture(t *testing.T) {
+	s := newSite(t)
+	register := func(id, name, architecture string) {
+		s.Do(&state.NodeRegistered{Node: state.Node{ID: id, Name: name, Role: state.AgentNode, Version: "test",
+			Architecture: architecture}})
+	}
+	push := func(platform string) string {
+		return s.push("Mice", s.saved(ocitest.Image{Name: "app:1", Platform: platform, Layers: []string{"base"}}))
+	}
+	register(managertest.Host, "docker-1", "amd64")
+	require.Regexp(t, "Warning: No Docker host .* arm64.*--platform linux/amd64", push("linux/arm64"))
+	require.NotContains(t, push("linux/amd64")+push("linux/386"), "Warning")
+	second := s.AddHost("docker-2")
+	require.NotContains(t, push("linux/arm64"), "Warning", "an older agent reports no architecture")
+	register(second, "docker-2", "arm64")
+	require.NotContains(t, push("linux/arm64"), "Warning")
+}
+
 func TestImagePush_ResumesAfterAnInterruption(t *testing.T) {
 	s := newSite(t)
 	c, in := s.client("owner"), announce(firstBuild)

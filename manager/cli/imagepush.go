@@ -186,7 +186,11 @@ func (p *imagePush) push(ctx context.Context, c *connection, project, source str
 	if err != nil {
 		return pushed, err
 	}
-	return c.CreateImage(ctx, project, client.ImageInput{Name: name, Config: image.Config.Digest})
+	pushed, err = c.CreateImage(ctx, project, client.ImageInput{Name: name, Config: image.Config.Digest})
+	for _, warning := range pushed.Warnings {
+		fmt.Fprintln(p.log, "Warning:", plain(warning))
+	}
+	return pushed, err
 }
 
 // choose returns the only image that fits the flags, and its name in the project.

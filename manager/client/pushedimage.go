@@ -20,6 +20,8 @@ type Image struct {
 	PushedBy string `json:"pushed_by"`
 	UsedBy   string `json:"used_by"` // title of a container that needs it
 	Created  Time   `json:"date_created"`
+	// Warnings are only in the response to a push.
+	Warnings []string `json:"warnings,omitempty"`
 }
 
 // ImageBlob is the configuration or an uncompressed layer of an image.

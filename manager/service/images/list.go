@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"kiosc/cluster/fault"
+	"kiosc/cluster/msg"
 	"kiosc/cluster/state"
 	"kiosc/manager/auth"
 	"kiosc/manager/service/timeline"
@@ -21,6 +22,8 @@ type Image struct {
 	Current bool
 	// UsedBy is the title of a container that needs it, if any.
 	UsedBy string
+	// Warnings are set only in the result of a push.
+	Warnings []msg.Text
 }
 
 // Images lists a project's pushed and archived images by name, newest first.

@@ -14,6 +14,7 @@ import (
 	"kiosc/cluster/blob"
 	"kiosc/cluster/consensus"
 	"kiosc/cluster/fault"
+	"kiosc/cluster/human"
 	"kiosc/cluster/msg"
 	"kiosc/cluster/oci"
 	"kiosc/cluster/state"
@@ -188,6 +189,10 @@ func (s *Service) FinishPush(ctx context.Context, a auth.Actor, project, name, c
 	if err := oci.Put(ctx, store, stored.Manifest, bytes.NewReader(manifest)); err != nil {
 		return Image{}, s.storeError(err)
 	}
+	warnings, err := s.architectureWarnings(config.Architecture)
+	if err != nil {
+		return Image{}, err
+	}
 	e := timeline.NewEvent(a, timeline.AppContainers, project, "image_push", "push the image {image}",
 		imageObject(name))
 	e.Extra = map[string]string{"image_id": configDigest}
@@ -208,7 +213,23 @@ func (s *Service) FinishPush(ctx context.Context, a auth.Actor, project, name, c
 	}
 	// This frees the quota of a previous version that has never run. If it fails, the periodic task repeats it.
 	_, _ = s.cfg.Node.Propose(ctx, &state.ImagesExpired{Project: project, At: timeline.Now()})
-	return Image{ArchivedImage: image, Current: true}, nil
+	return Image{ArchivedImage: image, Current: true, Warnings: warnings}, nil
+}
+
+// architectureWarnings warns if no Docker host can run an image. It is no error, because such a host can join later.
+func (s *Service) architectureWarnings(architecture string) (warnings []msg.Text, err error) {
+	err = s.store.View(func(tx *state.Tx) error {
+		hosts, err := tx.Agents()
+		hosts = slices.DeleteFunc(hosts, func(n state.Node) bool { return n.NeverConnected() })
+		mayRun := func(n state.Node) bool { return n.Architecture == "" || oci.RunsOn(architecture, n.Architecture) }
+		if len(hosts) > 0 && !slices.ContainsFunc(hosts, mayRun) {
+			warnings = []msg.Text{msg.New("No Docker host can run this image, because it is built for the CPU "+
+				"architecture %s. Build it with docker build --platform linux/%s, and push it again.",
+				human.Truncate(architecture, 20), hosts[0].Architecture)}
+		}
+		return err
+	})
+	return warnings, err
 }
 
 // uploaded returns blobs that the project has sent, and that the store still has.
