@@ -16,8 +16,8 @@ VULNDB ?= https://vuln.go.dev
 APT_LOCK := flock --close --timeout 3600 deploy/need
 NEED_LOCKED := $(APT_LOCK) deploy/need
 
-.PHONY: run build image dist dist-check assets test test-fast lint bench bench-proxy e2e soak screenshots e2e-needs \
-	fuzz cli clean
+.PHONY: run build image dist dist-check assets test test-fast lint bench bench-proxy bench-report e2e soak \
+	screenshots e2e-needs fuzz cli clean
 
 run: build ## build kiosc and start it on the local Docker Engine
 	@deploy/need docker
@@ -137,11 +137,16 @@ bench: ## run benchmarks, and compare Raft writes with etcd if it is installed
 	go test -run '^$$' -bench . -benchmem -timeout 30m ./...
 	go run ./deploy/testbed/bench/consensus writes logs failover snapshot
 	go run ./deploy/testbed/bench/consensus --log wal writes logs
+	$(MAKE) bench-report
 
 bench-proxy: ## compare the proxy with nginx, HAProxy and Caddy (five minutes; PROTOCOL=http2 takes two)
 	@deploy/need docker nginx=nginx haproxy=haproxy caddy=caddy h2load=nghttp2-client
 	go build -o bin/bench-proxy ./deploy/testbed/bench/proxy
 	bin/bench-proxy -protocol '$(PROTOCOL)'
+
+bench-report: build e2e-needs ## compare a static report's load time on a slow link with nginx (needs root)
+	TESTBED_PROGRAM=$(abspath $(PROGRAM)) go test -tags e2e -v -run '^$$' -bench . -benchtime 9x -timeout 30m \
+		./deploy/testbed/bench/report
 
 clean:
 	rm -rf bin dist e2e-artifacts
