@@ -249,7 +249,7 @@ func (tx *Tx) copyEnvironment(from, to, id string) (string, error) {
 	return b.ID, b.save(tx)
 }
 
-// BundlesExpired removes a project's bundles that nothing refers to.
+// BundlesExpired removes a project's bundles that nothing refers to, and its expired drafts.
 type BundlesExpired struct {
 	Project string
 	At      time.Time
@@ -260,13 +260,14 @@ func (c *BundlesExpired) apply(tx *Tx) (any, error) {
 	for _, b := range expired {
 		err = errors.Join(err, b.remove(tx, c.At))
 	}
-	return nil, err
+	return nil, errors.Join(err, tx.pruneDrafts(c.Project, c.At, maxDrafts))
 }
 
 // Due reports whether the command would change anything.
 func (c *BundlesExpired) Due(tx *Tx) (bool, error) {
 	expired, err := c.plan(tx)
-	return len(expired) > 0, err
+	drafts, unreadable := tx.surplusDrafts(c.Project, c.At, maxDrafts)
+	return len(expired)+len(drafts) > 0, errors.Join(err, unreadable)
 }
 
 func (c *BundlesExpired) plan(tx *Tx) (expired []Bundle, err error) {

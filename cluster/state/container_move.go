@@ -48,6 +48,9 @@ func (c *ContainerMoved) apply(tx *Tx) (any, error) {
 		return nil, fault.New(fault.Conflict,
 			"The container still has instances. Stop it, wait until they are removed, and try again.")
 	}
+	if err := cont.leaveDrafts(tx, c.To); err != nil {
+		return nil, err
+	}
 	cont.Project, cont.Template = c.To, ""
 	if err := cont.forgetImages(tx, c.From); err != nil {
 		return nil, err

@@ -1,8 +1,10 @@
 package state
 
 import (
+	"cmp"
 	"errors"
 	"slices"
+	"strings"
 	"time"
 
 	"kiosc/cluster/fault"
@@ -71,29 +73,57 @@ func (c *DeploymentDraftSaved) apply(tx *Tx) (any, error) {
 		return nil, orElse(err, ErrDraftChanged)
 	}
 	d.Version++
-	return nil, errors.Join(tx.pruneDrafts(&d), tx.put(bucketDrafts, d.key(), d))
+	if err := tx.delete(bucketDrafts, d.key()); err != nil {
+		return nil, err
+	}
+	return nil, errors.Join(tx.pruneDrafts(d.Project, d.At, maxDrafts-1), tx.put(bucketDrafts, d.key(), d))
 }
 
-// pruneDrafts makes room for a draft.
-func (tx *Tx) pruneDrafts(next *DeploymentDraft) error {
+// ProjectsWithDrafts returns their IDs in order.
+func (tx *Tx) ProjectsWithDrafts() (projects []string) {
+	for k := range tx.all(bucketDrafts, nil) {
+		project, _, _ := strings.Cut(string(k), "\x00")
+		projects = append(projects, project)
+	}
+	return slices.Compact(projects)
+}
+
+func (tx *Tx) pruneDrafts(project string, now time.Time, keep int) error {
+	keys, err := tx.surplusDrafts(project, now, keep)
+	for _, k := range keys {
+		err = errors.Join(err, tx.delete(bucketDrafts, k))
+	}
+	return err
+}
+
+// surplusDrafts returns the keys of the drafts that have expired, or are not among the newest keep.
+func (tx *Tx) surplusDrafts(project string, now time.Time, keep int) (keys [][]byte, err error) {
 	type head struct {
 		key []byte
 		at  time.Time
 	}
-	var others []head
-	err := each(tx, bucketDrafts, key(next.Project, ""), func(k []byte, d struct{ At time.Time }) bool {
-		if !slices.Equal(k, next.key()) {
-			others = append(others, head{slices.Clone(k), d.At})
-		}
+	var all []head
+	err = each(tx, bucketDrafts, key(project, ""), func(k []byte, d struct{ At time.Time }) bool {
+		all = append(all, head{slices.Clone(k), d.At})
 		return true
 	})
-	slices.SortStableFunc(others, func(a, b head) int { return b.at.Compare(a.at) })
-	for i, d := range others {
-		if i >= maxDrafts-1 || next.At.Sub(d.at) > DraftLife {
-			err = errors.Join(err, tx.delete(bucketDrafts, d.key))
+	slices.SortStableFunc(all, func(a, b head) int { return b.at.Compare(a.at) })
+	for i, d := range all {
+		if i >= keep || now.Sub(d.at) > DraftLife {
+			keys = append(keys, d.key)
 		}
 	}
-	return err
+	return keys, err
+}
+
+// leaveDrafts prepares a container's move. It gives up a name for clients that the other project already has.
+func (c *Container) leaveDrafts(tx *Tx, to string) error {
+	neighbors, err := tx.ContainersOf(to)
+	sameName := func(n Container) bool { return cmp.Or(n.PublishName, n.Spec.Title) == c.PublishName }
+	if slices.ContainsFunc(neighbors, sameName) {
+		c.PublishName = ""
+	}
+	return errors.Join(err, tx.clear(bucketDrafts, key(c.Project, c.ID, "")))
 }
 
 // claimDraft gives a new container the name of its draft. That works once, so no ID is ever used twice.

@@ -32,4 +32,14 @@ func TestDeploymentDraft_IsVersionedAndBounded(t *testing.T) {
 
 	f.must(save(101, state.DraftLife+100*time.Second))
 	require.Equal(t, []bool{false, true}, []bool{stored(99), stored(100)}, "expired drafts are deleted")
+
+	sweep := &state.BundlesExpired{Project: "p1", At: t0.Add(3 * state.DraftLife)}
+	require.NoError(t, f.store.View(func(tx *state.Tx) error {
+		due, err := sweep.Due(tx)
+		require.True(t, due)
+		require.Equal(t, []string{"p1"}, tx.ProjectsWithDrafts())
+		return err
+	}))
+	f.must(sweep)
+	require.False(t, stored(101))
 }

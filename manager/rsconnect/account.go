@@ -1,6 +1,8 @@
 package rsconnect
 
 import (
+	"hash/crc32"
+
 	"github.com/gofiber/fiber/v2"
 
 	"kiosc/manager/auth"
@@ -15,5 +17,7 @@ func (s *Server) user(c *fiber.Ctx, a auth.Actor) (any, error) {
 	if err := s.service.Bundles.MayUpload(a, id(c, "project")); err != nil {
 		return nil, err
 	}
-	return fiber.Map{"id": a.User.ID, "guid": a.User.ID, "username": a.User.Name, "user_role": "publisher"}, nil
+	// RStudio needs a 32-bit integer. Clients send it back only as a filter, which is ignored.
+	number := crc32.ChecksumIEEE([]byte(a.User.ID))>>2 + 1
+	return fiber.Map{"id": number, "guid": a.User.ID, "username": a.User.Name, "user_role": "publisher"}, nil
 }

@@ -38,6 +38,9 @@ func (s *Server) postponed(c *fiber.Ctx, id string, err error) (string, error) {
 func (s *Server) upload(c *fiber.Ctx, a auth.Actor) (any, error) {
 	var number int64
 	err := bundles.CheckLength(c.Request().Header.ContentLength())
+	if strings.HasPrefix(c.Get(fiber.HeaderContentType), "multipart/") {
+		err = fault.New(fault.Invalid, "Kiosc stores no metadata with an upload. Publish without the option --metadata.")
+	}
 	if err == nil {
 		number, err = s.service.Publishing.Upload(c.UserContext(), a, id(c, "project"), id(c, "app"), s.body(c))
 	}
@@ -67,7 +70,7 @@ func (s *Server) deploy(c *fiber.Ctx, a auth.Actor) (any, error) {
 			"revision only after it responds.")
 	}
 	t, err := s.service.Publishing.Deploy(c.UserContext(), a, id(c, "project"), id(c, "app"), int64(number))
-	task, err = s.postponed(c, fmt.Sprintf("%s_%d_%d", t.App, t.Number, t.LogPosition), err)
+	task, err = s.postponed(c, fmt.Sprintf("%s_%d", t.App, t.Number), err)
 	return fiber.Map{"id": task, "task_id": task}, err
 }
 
@@ -116,7 +119,7 @@ func (s *Server) progress(c *fiber.Ctx, a auth.Actor) (p publishing.Progress, er
 	}
 	var t publishing.Task
 	fields := strings.ReplaceAll(c.Params("task"), "_", " ")
-	if _, err := fmt.Sscan(fields, &t.App, &t.Number, &t.LogPosition); err != nil {
+	if _, err := fmt.Sscan(fields, &t.App, &t.Number); err != nil {
 		return p, errNoTask
 	}
 	cursor, ok := wholeNumber(c.Query("first", "0"))

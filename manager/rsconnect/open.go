@@ -20,6 +20,11 @@ func openInstructions(c *fiber.Ctx) error {
 	return c.Redirect("/containers/deploy/" + id(c, "project"))
 }
 
+// openProject is the target of the links in R's applications(), which have the app's ID only in their fragment.
+func openProject(c *fiber.Ctx) error {
+	return c.Redirect("/containers/" + id(c, "project"))
+}
+
 // openApp passes on the path and the query. A client that verifies its deployment gets the app's state instead: it
 // would send its API key on to the app, whose proxy does not know that scheme.
 func (s *Server) openApp(c *fiber.Ctx) error {

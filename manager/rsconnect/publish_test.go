@@ -3,10 +3,13 @@ package rsconnect_test
 import (
 	"archive/tar"
 	"crypto/rand"
+	"encoding/json"
 	"fmt"
 	"net/http"
 	"strings"
+	"sync"
 	"testing"
+	"time"
 
 	"github.com/google/uuid"
 	"github.com/stretchr/testify/assert"
@@ -81,9 +84,15 @@ func TestVariables_AreSecretsOfTheirSender(t *testing.T) {
 	require.Equal(t, map[string]string{"A": `"s3cret"`, "B": `""`}, c.secrets(app))
 	require.NotContains(t, string(c.container(app).Spec.Environment), "s3cret")
 
-	c.ok("PATCH", route, `[{"name":"A","value":"waits"},{"name":"B","value":null}]`)
+	const change = `[{"name":"A","value":"waits"},{"name":"B","value":null}]`
+	c.ok("PATCH", route, change)
 	other.publish(app, report("second")...)
 	require.Equal(t, map[string]string{"A": `"s3cret"`, "B": `""`}, c.secrets(app))
+	c.ok("POST", "v1/content/"+app+"/bundles", archive(t, report("third")))
+	c.refused(409, "were discarded", "POST", "v1/content/"+app+"/deploy", `{}`)
+	c.publish(app, report("third")...)
+	require.Equal(t, `"s3cret"`, c.secrets(app)["A"], "abandoned variables undo no later change")
+	c.ok("PATCH", route, change)
 	c.publish(app, report("third")...)
 	require.Equal(t, map[string]string{"A": `"waits"`}, c.secrets(app))
 
@@ -93,8 +102,63 @@ func TestVariables_AreSecretsOfTheirSender(t *testing.T) {
 	// R's updateAccountEnvVars reads the names first, and sends no code.
 	got, _ := c.send("GET", route, "")
 	c.header.Set("Cookie", strings.Split(got.Header.Get("Set-Cookie"), ";")[0])
-	c.ok("PATCH", route, `[{"name":"A","value":"now"}]`)
+	update := func(value string, finish func()) (response string) {
+		var sending sync.WaitGroup
+		sending.Go(func() {
+			_, response, _ = c.Send("PATCH", rsconnect.Prefix+c.Project+"/__api__/"+route,
+				strings.NewReader(`[{"name":"A","value":"`+value+`"}]`), c.header)
+		})
+		require.Eventually(t, func() bool { return len(c.PendingInstances()) > 0 }, time.Minute, time.Millisecond)
+		finish()
+		sending.Wait()
+		return response
+	}
+	require.Equal(t, `["A"]`, update("now", c.FinishActions))
+	require.Contains(t, update("wrong", func() { c.FailDeployment(app, "denied") }), "failed with the new variables")
 	require.Equal(t, map[string]string{"A": `"now"`}, c.secrets(app))
+}
+
+func TestTask_ShowsOnlyTheLogOfItsDeployment(t *testing.T) {
+	s := newSite(t)
+	c := as(s, "owner")
+	app := c.create("report")
+	c.begin(app, report("first")...)
+	instance := c.PendingInstances()[0]
+	c.ReportPort(instance.ID, &state.ClosedPort{Port: instance.Spec.Port})
+	c.WriteLog(instance.ID, "patient 17")
+	c.FinishActions()
+	require.Contains(t, c.ok("GET", "v1/tasks/"+app+"_1", ""), "patient 17")
+	require.NotContains(t, as(s, "contributor").ok("GET", "v1/tasks/"+app+"_1", ""), "patient 17")
+	c.publish(app, report("second")...)
+	for _, task := range []string{"_0", "_1", "_2", "_2?first=1", "_999"} {
+		require.NotContains(t, c.ok("GET", "v1/tasks/"+app+task, ""), "patient 17", task)
+	}
+	c.refused(404, "Publish the app again", "POST", "v1/content/"+app+"/deploy", `{}`) // kiosc.yaml is not kept
+}
+
+func TestUser_HasAnIntegerID(t *testing.T) {
+	var user struct{ ID int32 }
+	require.NoError(t, json.Unmarshal([]byte(as(newSite(t), "owner").ok("GET", "users/current", "")), &user))
+	require.Positive(t, user.ID)
+}
+
+func TestMove_DuplicatesNoName(t *testing.T) {
+	s := newSite(t)
+	c, there := as(s, "owner"), as(s, "owner")
+	there.project = uuid.NewString()
+	s.Do(&state.ProjectCreated{Owner: s.Users["owner"],
+		Project: state.Project{ID: there.project, Title: "Rats", Type: state.TypeProject}})
+	moved, resident := field(t, c.ok("POST", "v1/content", `{"name":"report","title":"Mice"}`), "guid"),
+		there.create("report")
+	c.publish(moved, report("mice")...)
+	there.publish(resident, report("rats")...)
+	_, err := s.Service.Apps.Act(t.Context(), auth.Operator(), moved, state.Stop)
+	require.NoError(t, err)
+	s.FinishActions()
+	s.Do(&state.ContainerMoved{Container: moved, From: s.Project, To: there.project, Time: time.Now().UTC(),
+		Arrival: state.Event{ID: uuid.NewString()}})
+	require.NotContains(t, there.ok("GET", "v1/content?name=report", ""), moved)
+	require.Contains(t, there.ok("GET", "v1/content?name=Mice", ""), moved)
 }
 
 func TestPublish_NeedsTheRoleAndTheScope(t *testing.T) {
@@ -114,7 +178,7 @@ func TestPublish_NeedsTheRoleAndTheScope(t *testing.T) {
 		{"GET", "v1/content/" + app + "/environment", ""},
 		{"GET", "v1/user", ""},
 	}
-	reads := [][3]string{{"GET", "v1/content"}, {"GET", "applications/" + app}, {"GET", "v1/tasks/" + app + "_1_0"}}
+	reads := [][3]string{{"GET", "v1/content"}, {"GET", "applications/" + app}, {"GET", "v1/tasks/" + app + "_1"}}
 	token := func(scope state.Scope, project string) *keyClient {
 		return withKey(s, s.Token(s.Users["owner"], scope, project))
 	}
@@ -227,6 +291,8 @@ func TestUpload_RejectsBadArchives(t *testing.T) {
 		c.refused(400, tc[0], "POST", "v1/content/"+app+"/bundles", tc[1])
 	}
 	c.refused(404, "Publish the app again", "POST", "v1/content/"+app+"/deploy", `{}`)
+	c.header.Set("Content-Type", "multipart/form-data; boundary=b")
+	c.refused(400, "--metadata", "POST", "v1/content/"+app+"/bundles", "--b--\r\n")
 }
 
 func TestManifest_DecidesTheRuntimeAndTheMainFile(t *testing.T) {

@@ -33,6 +33,7 @@ func (s *Server) Register(app *fiber.App) {
 
 	pages := app.Group(Prefix + ":project<guid>")
 	pages.Get("/", openInstructions)
+	pages.Get("/connect", openProject)
 	pages.Get("/content/:app<guid>/*", s.openApp)
 	pages.Get("/dashboard/:app<guid>/:tab?", openDashboard)
 }

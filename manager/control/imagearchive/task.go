@@ -193,15 +193,16 @@ func (a *Archive) expire(ctx context.Context) error {
 	return err
 }
 
-// expireBundles removes the records of bundles that nothing refers to.
+// expireBundles removes the records of bundles that nothing refers to, and expired drafts of deployments.
 func (a *Archive) expireBundles(ctx context.Context) error {
 	var due []*state.BundlesExpired
 	err := a.state.View(func(tx *state.Tx) error {
-		var projects []string
+		projects := tx.ProjectsWithDrafts()
 		err := tx.EachBundle("", func(b state.Bundle) bool {
 			projects = append(projects, b.Project)
 			return true
 		})
+		slices.Sort(projects)
 		for _, project := range slices.Compact(projects) {
 			c := &state.BundlesExpired{Project: project, At: time.Now().UTC()}
 			isDue, dueErr := c.Due(tx)

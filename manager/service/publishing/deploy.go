@@ -1,6 +1,7 @@
 package publishing
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"fmt"
@@ -85,6 +86,10 @@ func (s *Service) Deploy(ctx context.Context, a auth.Actor, project, id string, 
 		return Task{}, fault.New(fault.NotFound, "This upload has expired, or a later one has replaced it. Publish the "+
 			"app again.")
 	}
+	if d.rebase() {
+		return Task{}, cmp.Or[error](s.save(ctx, d), fault.New(fault.Conflict, "The app has changed since your client "+
+			"sent a title or variables, so they were discarded. Publish the app again."))
+	}
 	told := new(report)
 	if d.container == nil {
 		err = s.checkName(a, project, d.record.Name)
@@ -98,15 +103,16 @@ func (s *Service) Deploy(ctx context.Context, a auth.Actor, project, id string, 
 	if err != nil {
 		return Task{}, err
 	}
-	if told.Number, told.Lines = r.Number, slices.Concat(d.Upload.Notes, describe(&r)); !r.Changed {
+	told.Number, told.LogPosition = r.Number, r.LogPosition
+	if told.Lines = slices.Concat(d.Upload.Notes, describe(&r)); !r.Changed {
 		told.Earlier = nil
 	}
-	d.record.Name, d.content = "", content{Upload: d.Upload, Report: told}
+	d.record.Name, d.content = "", content{Report: told}
 	if err := s.save(ctx, d); err != nil {
 		return Task{}, fault.New(fault.Unavailable, "The deployment has begun, but its progress cannot be shown. See "+
 			"the app's page.")
 	}
-	return Task{App: id, Number: r.Number, LogPosition: r.LogPosition}, nil
+	return Task{App: id, Number: r.Number}, nil
 }
 
 func (s *Service) instances(a auth.Actor, container string) (ids []string, err error) {

@@ -14,6 +14,8 @@ import (
 
 // content is the sealed part of a draft. Its field names are stored keys.
 type content struct {
+	// Base is the app's revision when Title or Variables were set.
+	Base  uint64 `cbor:",omitempty"`
 	Title string `cbor:",omitempty"`
 	// Variables has nil for one to remove.
 	Variables map[string]*string `cbor:",omitempty"`
@@ -36,6 +38,17 @@ func (d *draft) app() App {
 	}
 	r := &d.record
 	return App{ID: r.App, Name: r.Name, Title: cmp.Or(d.Title, r.Name), CreatedAt: r.At}
+}
+
+// rebase drops a title and variables that would undo later changes of the app, and reports whether there were any.
+// They remain if a client gives up before it deploys.
+func (d *draft) rebase() (dropped bool) {
+	if d.container == nil || d.Base == d.container.Revision {
+		return false
+	}
+	dropped = d.Title != "" || len(d.Variables) > 0
+	d.Base, d.Title, d.Variables = d.container.Revision, "", nil
+	return dropped
 }
 
 var errNoApp = fault.New(fault.NotFound, "This project has no such app. It may have been deleted or moved.")

@@ -154,6 +154,7 @@ func errNoCode(c *state.Container) error {
 func (s *Service) SetTitle(ctx context.Context, a auth.Actor, project, id, title string) (App, error) {
 	d, err := s.open(ctx, a, project, id, auth.EditContainer)
 	if err == nil {
+		d.rebase()
 		err = d.setTitle(title)
 	}
 	if err != nil {

@@ -17,14 +17,14 @@ type Task struct {
 	App string
 	// Number is that of the container's deployment, or 0 if nothing has changed.
 	Number uint64
-	// LogPosition precedes its log lines.
-	LogPosition uint64
 }
 
 // report is what only the request that began a deployment knew. Its field names are stored keys.
 type report struct {
 	Number uint64
-	Lines  []string
+	// LogPosition precedes the deployment's log lines. A credential for publishing must not read earlier ones.
+	LogPosition uint64
+	Lines       []string
 	// Earlier are the instances that ran before. Their output, such as an access log, is not progress.
 	Earlier []string
 }
@@ -61,19 +61,25 @@ func (s *Service) Follow(ctx context.Context, a auth.Actor, project string, t Ta
 	if err != nil {
 		return p, err
 	}
-	told := d.Report
-	if told == nil || told.Number != t.Number {
-		told = new(report)
+	p.Next, p.Finished = max(cursor, 1), !t.pending(view.Deployment)
+	if told := d.Report; told != nil && told.Number == t.Number {
+		if cursor == 0 {
+			p.Lines = told.Lines
+		}
+		if view.Deployment != nil && view.Deployment.Number == t.Number {
+			err = s.addLog(a, t.App, told, &p)
+		}
 	}
-	position := cursor - 1
-	if cursor == 0 {
-		p.Lines, position = told.Lines, t.LogPosition
+	if p.Finished && t.Number != 0 {
+		s.conclude(a, t, view.Deployment, &p)
 	}
-	if p.Next, p.Finished = position+1, !t.pending(view.Deployment); t.Number == 0 {
-		return p, nil
-	}
-	// One page only, so that an app that floods its log cannot delay the outcome.
-	entries, next, _, err := s.cfg.Apps.LogsSince(a, t.App, apps.LogFilter{
+	return p, err
+}
+
+// addLog reads one page only, so that an app that floods its log cannot delay the outcome.
+func (s *Service) addLog(a auth.Actor, app string, told *report, p *Progress) error {
+	position := max(p.Next-1, told.LogPosition)
+	entries, next, _, err := s.cfg.Apps.LogsSince(a, app, apps.LogFilter{
 		Sources: []state.Process{state.ProcessDocker, state.ProcessTask},
 		Least:   state.Info,
 	}, position)
@@ -82,10 +88,8 @@ func (s *Service) Follow(ctx context.Context, a auth.Actor, project string, t Ta
 			p.Lines = append(p.Lines, "  "+e.Text)
 		}
 	}
-	if p.Next = max(position, next) + 1; p.Finished {
-		s.conclude(a, t, view.Deployment, &p)
-	}
-	return p, err
+	p.Next = max(position, next) + 1
+	return err
 }
 
 func (t Task) pending(d *apps.DeploymentView) bool {

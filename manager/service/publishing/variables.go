@@ -5,6 +5,7 @@ import (
 	"maps"
 	"regexp"
 	"slices"
+	"time"
 
 	"kiosc/cluster/fault"
 	"kiosc/cluster/human"
@@ -21,6 +22,7 @@ func (s *Service) Variables(ctx context.Context, a auth.Actor, project, id strin
 	if err != nil {
 		return nil, err
 	}
+	d.rebase()
 	return d.variableNames(), nil
 }
 
@@ -45,6 +47,7 @@ func (s *Service) SetVariables(ctx context.Context, a auth.Actor, project, id st
 	if err != nil {
 		return nil, err
 	}
+	d.rebase()
 	if now = now && d.container != nil; now || d.Variables == nil {
 		d.Variables = make(map[string]*string)
 	}
@@ -64,9 +67,26 @@ func (s *Service) SetVariables(ctx context.Context, a auth.Actor, project, id st
 		err = fault.New(fault.Invalid, msg.New("The variables can have up to %s in total.",
 			msg.Bytes(int64(spec.MaxEnvironment))))
 	case now:
-		_, err = s.cfg.Deploy.Deploy(ctx, a, project, d.variablesInput())
+		err = s.deployVariables(ctx, a, d)
 	default:
 		err = s.save(ctx, d)
 	}
 	return d.variableNames(), err
+}
+
+// variablesPatience is below the usual timeout of reverse proxies. A slower deployment continues unobserved.
+const variablesPatience = 45 * time.Second
+
+// deployVariables waits for the outcome, because the client follows no task.
+func (s *Service) deployVariables(ctx context.Context, a auth.Actor, d *draft) error {
+	project := d.record.Project
+	r, err := s.cfg.Deploy.Deploy(ctx, a, project, d.variablesInput())
+	if err != nil {
+		return err
+	}
+	p, err := s.Follow(ctx, a, project, Task{App: d.record.App, Number: r.Number}, 0, variablesPatience)
+	if err == nil && p.Failure != "" {
+		err = fault.New(fault.Invalid, msg.New("The app failed with the new variables. %s", p.Failure))
+	}
+	return err
 }
