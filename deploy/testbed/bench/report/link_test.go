@@ -6,6 +6,7 @@ import (
 	"context"
 	"fmt"
 	"net"
+	"os"
 	"os/exec"
 	"path/filepath"
 	"sync"
@@ -43,7 +44,11 @@ func slowLink(b *testing.B, servers ...string) []chromedp.ExecAllocatorOption {
 			tc qdisc add dev %[1]s root tbf rate 10mbit burst 16k latency 200ms
 			ip link set %[1]s up`, device, ip))
 	}
-	move := exec.Command("sh", "-ec", "ip link set bench-server netns $PPID")
+	home, err := os.Open("/proc/thread-self/ns/net") // the main thread may have stayed in the new namespace
+	require.NoError(b, err)
+	defer home.Close()
+	move := exec.Command("ip", "link", "set", "bench-server", "netns", "/proc/self/fd/3")
+	move.ExtraFiles = []*os.File{home}
 	for _, cmd := range []*exec.Cmd{move, up("bench-browser", browserIP)} {
 		namespace.Enter(cmd)
 		run(b, cmd)

@@ -96,7 +96,7 @@ func load(b *testing.B, link []chromedp.ExecAllocatorOption, kiosc, url string) 
 	return took
 }
 
-// BenchmarkReport restarts the app in each round, so that its first visitor finds no compressed files.
+// BenchmarkReport restarts the app in each round, which empties its cache of compressed files.
 func BenchmarkReport(b *testing.B) {
 	k, nginx := testbed.Start(b), startNginx(b)
 	link := slowLink(b, k.Addr, testbed.AppAddr(k.Addr), nginx)
@@ -105,12 +105,13 @@ func BenchmarkReport(b *testing.B) {
 	figures := map[string][]float64{}
 	for b.Loop() {
 		k.CLI("container", "restart", id, "--wait=2m")
+		app := "http://" + k.Addr + "/containers/proxy/" + id + "/"
+		first := load(b, link, k.Addr, app)
 		baseline := load(b, link, k.Addr, "http://"+nginx+"/")
-		figures["nginx-ms"] = append(figures["nginx-ms"], baseline)
-		for _, visitor := range []string{"first", "later"} {
-			took := load(b, link, k.Addr, "http://"+k.Addr+"/containers/proxy/"+id+"/")
-			figures[visitor+"-ms"] = append(figures[visitor+"-ms"], took)
-			figures[visitor+"-ratio"] = append(figures[visitor+"-ratio"], took/baseline)
+		later := load(b, link, k.Addr, app)
+		for unit, value := range map[string]float64{"nginx-ms": baseline, "first-ms": first, "later-ms": later,
+			"first-ratio": first / baseline, "later-ratio": later / baseline} {
+			figures[unit] = append(figures[unit], value)
 		}
 	}
 	for unit, values := range figures {
