@@ -188,8 +188,7 @@ var samples = []Sample{
 	{routes: `GET /containerlist/`, fields: "?find=&?sort=&?page=1"},
 
 	// Opening apps
-	{routes: `/apps/.name`, fields: ":name=demo"},
-	{routes: `/apps/.name.*\*`, fields: ":name={appTitle}"},
+	{routes: `/apps/.name`, fields: ":name={appTitle}"},
 	{routes: `POST /apps/favourite/`, fields: "favourite=true"},
 	{routes: `/lobby/`, needs: "{parameters}", fields: "?p.t=text&?p.n=1&?next=&?anew="},
 	{routes: `POST .*/lobby/`, as: Visitor},
