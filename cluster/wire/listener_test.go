@@ -6,11 +6,10 @@ import (
 	"crypto/x509"
 	"errors"
 	"io"
-	"log/slog"
 	"net"
 	"os"
-	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/stretchr/testify/require"
@@ -211,25 +210,34 @@ func TestRaftLayer(t *testing.T) {
 	require.Error(t, err)
 }
 
-// slowClose interrupts Accept before it has released the port, as the operating system does.
+// slowClose interrupts Accept before it has released the port, as a TCP listener does.
 type slowClose struct {
 	net.Listener
-	released atomic.Bool
+	closing, released chan struct{}
 }
 
-func (l *slowClose) Close() error {
-	defer l.released.Store(true)
-	defer time.Sleep(50 * time.Millisecond)
-	return l.Listener.Close()
+func (l slowClose) Accept() (net.Conn, error) {
+	<-l.closing
+	return nil, net.ErrClosed
+}
+
+func (l slowClose) Close() error {
+	close(l.closing)
+	<-l.released
+	return nil
 }
 
 func TestServe_ReleasesThePortBeforeItReturns(t *testing.T) {
-	l, err := Listen("127.0.0.1:0", identity(t, newCA(t), pki.RoleManager, "m1"), slog.New(slog.DiscardHandler))
-	require.NoError(t, err)
-	port := &slowClose{Listener: l.Listener}
-	l.Listener = port
-	ctx, cancel := context.WithCancel(t.Context())
-	cancel()
-	require.NoError(t, l.Serve(ctx))
-	require.True(t, port.released.Load())
+	synctest.Test(t, func(t *testing.T) {
+		port := slowClose{closing: make(chan struct{}), released: make(chan struct{})}
+		ctx, cancel := context.WithCancel(t.Context())
+		returned := make(chan error, 1)
+		go func() { returned <- (&Listener{Listener: port}).Serve(ctx) }()
+		cancel()
+		synctest.Wait()
+		early := len(returned) > 0
+		close(port.released)
+		require.False(t, early)
+		require.NoError(t, <-returned)
+	})
 }

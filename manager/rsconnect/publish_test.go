@@ -118,6 +118,23 @@ func TestVariables_AreSecretsOfTheirSender(t *testing.T) {
 	require.Equal(t, map[string]string{"A": `"now"`}, c.secrets(app))
 }
 
+func TestDraft_AbandonedChangesDoNotJoinNewOnes(t *testing.T) {
+	s := newSite(t)
+	c, other := as(s, "owner"), as(s, "contributor")
+	app := c.create("report")
+	c.publish(app, report("first")...)
+	const abandoned = `[{"name":"ABANDONED","value":"x"}]`
+	for i, next := range [][2]string{{"", `{"title":"Cohort"}`}, {"/environment", `[]`}} {
+		c.ok("PATCH", "v1/content/"+app+"/environment", abandoned)
+		other.publish(app, report(fmt.Sprint("other ", i))...)
+		require.Equal(t, "[]", c.ok("GET", "v1/content/"+app+"/environment", ""))
+		c.ok("PATCH", "v1/content/"+app+next[0], next[1])
+		c.publish(app, report(fmt.Sprint("own ", i))...)
+		require.Empty(t, c.secrets(app))
+	}
+	require.Equal(t, "Cohort", c.container(app).Spec.Title)
+}
+
 func TestTask_ShowsOnlyTheLogOfItsDeployment(t *testing.T) {
 	s := newSite(t)
 	c := as(s, "owner")
@@ -157,6 +174,10 @@ func TestMove_DuplicatesNoName(t *testing.T) {
 	s.FinishActions()
 	s.Do(&state.ContainerMoved{Container: moved, From: s.Project, To: there.project, Time: time.Now().UTC(),
 		Arrival: state.Event{ID: uuid.NewString()}})
+	s.View(func(tx *state.Tx) error {
+		require.Equal(t, []string{there.project}, tx.ProjectsWithDrafts(), "no draft stays behind")
+		return nil
+	})
 	require.NotContains(t, there.ok("GET", "v1/content?name=report", ""), moved)
 	require.Contains(t, there.ok("GET", "v1/content?name=Mice", ""), moved)
 }
@@ -335,6 +356,10 @@ func TestContentURL_LeadsToTheApp(t *testing.T) {
 	got, _, err := c.Send("GET", path+"a/b.html?x=1", nil, nil)
 	require.NoError(t, err)
 	require.Equal(t, "/containers/proxy/"+app+"/a/b.html?x=1", got.Header.Get("Location"))
+
+	got, _, err = c.Send("GET", rsconnect.Prefix+c.Project+"/connect/", nil, nil)
+	require.NoError(t, err)
+	require.Equal(t, "/containers/"+c.Project, got.Header.Get("Location"))
 
 	verify := func() int {
 		got, _, err := c.Send("GET", path, nil, c.header)

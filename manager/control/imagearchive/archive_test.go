@@ -297,3 +297,15 @@ func TestCollect_IsSafeDuringUploads(t *testing.T) {
 	s.PushImage(s.Project, ocitest.Image{Name: "app", Layers: second.Layers})
 	require.Empty(t, s.verify(true))
 }
+
+func TestRun_DeletesExpiredDraftsOfAProjectWithoutCode(t *testing.T) {
+	s := newSite(t)
+	s.Do(&state.DeploymentDraftSaved{Draft: state.DeploymentDraft{Project: s.Project, App: uuid.NewString(),
+		User: s.Users["owner"], Sealed: []byte("sealed"), At: time.Now().UTC().Add(-2 * state.DraftLife)}})
+	_, err := s.archive.Run(t.Context(), true)
+	require.NoError(t, err)
+	s.View(func(tx *state.Tx) error {
+		require.Empty(t, tx.ProjectsWithDrafts())
+		return nil
+	})
+}
