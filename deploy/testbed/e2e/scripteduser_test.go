@@ -94,7 +94,7 @@ func (u *scriptedUser) script(address string) witnessed {
 }
 
 var (
-	mainForm   = regexp.MustCompile(`(?s)<main.*?<form method="(\w+)" action="([^"]*)">(.*?)</form>`)
+	mainForm   = regexp.MustCompile(`(?s)<main.*?<form method="(\w+)" action="([^"]*)"[^>]*>(.*?)</form>`)
 	formFields = regexp.MustCompile(`(?s)<input[^>]* name="([^"]*)"[^>]* value="([^"]*)"|` +
 		`<select[^>]* name="([^"]*)".*?<option value="([^"]*)" selected`)
 	framedApp = regexp.MustCompile(`<iframe[^>]* src="([^"]*)"`)
