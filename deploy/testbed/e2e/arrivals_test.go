@@ -256,8 +256,8 @@ func deletedFile(t *testing.T, k *testbed.Kiosc) {
 	var seat client.Seat
 	admin.Get("/containers/api/open/"+id, &seat)
 	admin.Act("restart", *seat.Instance)
-	admin.WaitState(arrivalLimit, *seat.Instance, "failed")
-	require.True(t, admin.LogHas(id, "the file of the parameter table was deleted"))
+	admin.WaitLog(arrivalLimit, id, "the file of the parameter table was deleted")
+	require.Equal(t, "running", admin.State(*seat.Instance), "the rejected restart leaves the process running")
 }
 
 // secondTab runs the lobby's script in Chromium, for an app with room for one dataset.

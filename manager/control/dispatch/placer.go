@@ -345,10 +345,19 @@ func (p *placer) fail(ctx context.Context, c *state.Instance, reason msg.Text) e
 	line := func(text string) state.LogEntry {
 		return state.LogEntry{Time: at, Level: state.Severe, Process: state.ProcessTask, Text: text}
 	}
-	_, err := p.d.node.Propose(ctx, &state.ContainerReported{Container: c.ID, Node: c.Node,
+	report := &state.ContainerReported{Container: c.ID, Node: c.Node,
 		Generation: c.Status.Generation, Seq: c.ReportSeq + 1, Done: true, State: state.Failed, DockerID: c.DockerID,
 		Time:      at,
 		Lines:     []state.LogEntry{line(actionFailed + string(c.Status.Action)), line(reason.String())},
-		ReasonMsg: reason})
+		ReasonMsg: reason}
+	// The host knows nothing of this restart. Its next report would replace a failed state, and drop the reason.
+	if c.Status.Action == state.Restart && c.Status.State == state.Running && p.d.hasLevel(state.ReleaseA3110a68) {
+		report.Kept, report.State, report.Began = true, state.Running, c.Status.RunningSince
+		report.IP, report.HostPort, report.Closed = c.IP, c.HostPort, c.Closed
+		report.Silent, report.Suspension = c.Status.Silent, c.Status.Suspension
+		report.Lines = append(report.Lines, state.LogEntry{Time: at, Level: state.Warning, Process: state.ProcessTask,
+			Text: "The app keeps running unchanged."})
+	}
+	_, err := p.d.node.Propose(ctx, report)
 	return err
 }
