@@ -231,7 +231,8 @@ func ClearDocker(t testing.TB, labels ...string) {
 		for _, label := range labels {
 			for _, id := range docker(t, kind, "ls", list, "--filter", "label="+label) {
 				args := append([]string{kind, "rm", id}, flags...)
-				if out, err := exec.Command("docker", args...).CombinedOutput(); err != nil {
+				out, err := exec.Command("docker", args...).CombinedOutput()
+				if err != nil && (kind != "network" || !miscounted(id, out)) {
 					failures = append(failures, fmt.Sprintf("docker %v: %v: %s", args, err, out))
 				}
 			}
@@ -244,6 +245,16 @@ func ClearDocker(t testing.TB, labels ...string) {
 		remove("volume", "-q")
 		return len(failures) == 0
 	})
+}
+
+// miscounted reports whether Docker refused to remove a network that has no container. Its endpoint count can stay too
+// high after concurrent starts and removals, and only a restart of the daemon corrects it.
+func miscounted(network string, refusal []byte) bool {
+	if !strings.Contains(string(refusal), "has active endpoints") {
+		return false
+	}
+	out, err := exec.Command("docker", "network", "inspect", "--format", "{{len .Containers}}", network).Output()
+	return err == nil && strings.TrimSpace(string(out)) == "0"
 }
 
 // docker runs a docker command and returns the words that it prints.
