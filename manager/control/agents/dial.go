@@ -11,8 +11,14 @@ import (
 	"kiosc/cluster/wire"
 )
 
-// routeTimeout is how long an agent may take to answer by one route while there is another.
-const routeTimeout = 2 * time.Second
+const (
+	// routeTimeout is how long an agent may take to answer by one route while there is another.
+	routeTimeout = 2 * time.Second
+	// startupGrace is how long a new Hub retries visitors' connections. A restarted manager can catch up and become
+	// ready before agents and other managers have reconnected to it.
+	startupGrace = 8 * time.Second
+	startupRetry = 100 * time.Millisecond
+)
 
 var (
 	// ErrNotConnected says that the Docker host has no session with any manager that can be reached.
@@ -70,18 +76,35 @@ func (h *Hub) Dial(ctx context.Context, node string, to wire.ProxyHeader) (net.C
 		h.visits.addRequests(requests, 1) // a stopping agent also waits for dials
 		defer h.visits.addRequests(requests, -1)
 	}
-	conn, err := tryRoutes(ctx, h, node, func(bounded context.Context, route string) (connection, error) {
+	open := func(bounded context.Context, route string) (connection, error) {
 		conn, err := h.dial(bounded, route, node, to)
 		late := errors.Is(err, context.DeadlineExceeded) || errors.Is(err, os.ErrDeadlineExceeded)
 		if route == Direct && late && ctx.Err() == nil {
 			h.doubt(node)
 		}
 		return conn, err
-	})
+	}
+	conn, err := tryRoutes(ctx, h, node, open)
+	for err != nil && !IsAnswer(err) && h.awaitStartup(ctx) {
+		conn, err = tryRoutes(ctx, h, node, open)
+	}
 	if err != nil {
 		return nil, err
 	}
 	return h.visits.enter(to.Container, requests, conn), nil
+}
+
+// awaitStartup pauses before another attempt, and reports whether the startup grace period and ctx allow one.
+func (h *Hub) awaitStartup(ctx context.Context) bool {
+	if time.Since(h.started) >= startupGrace {
+		return false
+	}
+	select {
+	case <-time.After(startupRetry):
+		return true
+	case <-ctx.Done():
+		return false
+	}
 }
 
 // DialUncounted is Dial for Kiosc's own requests, which Visits does not count.

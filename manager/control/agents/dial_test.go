@@ -84,6 +84,31 @@ func TestDial_WithoutASession(t *testing.T) {
 	})
 }
 
+func TestDial_WaitsForHostsOnlyAfterAStart(t *testing.T) {
+	run(t, nil, func(t *testing.T, f *fixture) {
+		d1 := f.Host("d1")
+		d1.Accept = func(stream *wire.Stream) { wire.Write(stream, &wire.ProxyAnswer{}) }
+		dialed := make(chan error, 1)
+		go func() {
+			conn, err := f.m1.Dial(t.Context(), "d1", toApp)
+			if err == nil {
+				err = conn.Close()
+			}
+			dialed <- err
+		}()
+		memory.Pass(time.Second)
+		session := d1.Connect(f.m1)
+		require.NoError(t, <-dialed)
+
+		session.Close()
+		memory.Pass(10 * time.Second)
+		began := time.Now()
+		_, err := f.m1.Dial(t.Context(), "d1", toApp)
+		require.ErrorIs(t, err, agents.ErrNotConnected)
+		require.Zero(t, time.Since(began))
+	})
+}
+
 // TestDial_ThroughAnotherManager has this manager's own session with the host stand still.
 func TestDial_ThroughAnotherManager(t *testing.T) {
 	run(t, nil, func(t *testing.T, f *fixture) {

@@ -67,6 +67,8 @@ type Hub struct {
 	store  *state.Store
 	logger *slog.Logger
 
+	started time.Time
+
 	mu        sync.Mutex
 	sessions  map[string]*session          // by node id
 	conflicts map[string]conflict          // by node id
@@ -94,6 +96,7 @@ func New(cfg Config) *Hub {
 		node:      cfg.Node,
 		store:     cfg.Store,
 		logger:    cfg.Logger,
+		started:   time.Now(),
 		sessions:  make(map[string]*session),
 		conflicts: make(map[string]conflict),
 		routes:    make(map[string]map[string]string),
