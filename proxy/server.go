@@ -305,9 +305,12 @@ func (s *Server) accept(ctx context.Context, ln net.Listener, r *run, appPort bo
 		conn, err := ln.Accept()
 		if err == nil {
 			failures = 0
+			// A stop must wait for this connection even if its goroutine has not started yet.
+			c := &client{Conn: netio.Of(conn), run: r, appPort: appPort}
+			r.enter(c, doing{phase: busy})
 			r.wg.Go(func() {
 				defer func() { <-s.slots }()
-				s.serveConn(r, conn, appPort)
+				s.serveConn(c)
 			})
 			continue
 		}
@@ -363,10 +366,9 @@ func (c *client) reset() {
 	c.abort()
 }
 
-func (s *Server) serveConn(r *run, conn net.Conn, appPort bool) {
-	conn = netio.Of(conn)
+func (s *Server) serveConn(c *client) {
+	r, conn := c.run, c.Conn
 	deepen()
-	c := &client{Conn: conn, run: r, appPort: appPort}
 	c.address, c.trusted = peer(conn, s.cfg.TrustedProxies)
 	c.endStalls(s.stall)
 	defer func() {
@@ -374,7 +376,6 @@ func (s *Server) serveConn(r *run, conn net.Conn, appPort bool) {
 		r.leave(c)
 		s.notePanic(recover())
 	}()
-	r.enter(c, doing{phase: busy})
 	if t, ok := conn.(*tls.Conn); ok {
 		c.tls = t
 		_ = conn.SetDeadline(time.Now().Add(headTimeout))

@@ -186,6 +186,56 @@ func TestStop_AnswersWhatIsUnderWay(t *testing.T) {
 	s.waitEnded()
 }
 
+// lateListener returns connections whose goroutines stall at first, as on a busy machine.
+type lateListener struct {
+	net.Listener
+	accepted, resume chan struct{}
+}
+
+func (l *lateListener) Accept() (net.Conn, error) {
+	c, err := l.Listener.Accept()
+	if err != nil {
+		return nil, err
+	}
+	close(l.accepted)
+	return &lateConn{c, l.resume}, nil
+}
+
+type lateConn struct {
+	net.Conn
+	resume chan struct{}
+}
+
+func (c *lateConn) RemoteAddr() net.Addr {
+	select {
+	case <-c.resume:
+	case <-time.After(200 * time.Millisecond):
+	}
+	return c.Conn.RemoteAddr()
+}
+
+func TestStop_AnswersTheLastAcceptedConnection(t *testing.T) {
+	app := httpApp(t, func(w http.ResponseWriter, _ *http.Request) { fmt.Fprint(w, "done") })
+	tcp, err := net.Listen("tcp", "127.0.0.1:0")
+	require.NoError(t, err)
+	ln := &lateListener{tcp, make(chan struct{}), make(chan struct{})}
+	stop := runServer(t, proxy.New(proxy.Config{
+		Gate: gate(allow),
+		Dialer: dialer(func(ctx context.Context) (net.Conn, error) {
+			return new(net.Dialer).DialContext(ctx, "tcp", app)
+		}),
+		Grace:      time.Minute,
+		EndStreams: func() { close(ln.resume) },
+	}), ln)
+	c := dial(t, tcp.Addr().String())
+	c.send(get(base + "/"))
+	<-ln.accepted
+	stop()
+	response, body := c.response("GET")
+	require.Equal(t, http.StatusOK, response.StatusCode)
+	require.Equal(t, "done", body)
+}
+
 func TestStop_EndsStreamsInOrderAfterTheLastRequest(t *testing.T) {
 	s := newStopping(t, time.Minute, nil)
 	ctx := within(t)

@@ -3,6 +3,7 @@
 package e2e_test
 
 import (
+	"errors"
 	"fmt"
 	"io"
 	"net/http"
@@ -88,6 +89,8 @@ type upgrade struct {
 	shared, replicated, perUser, stopped, paused string
 	users                                        []*guest
 	passphrase                                   string // file
+	// stopping is the node that install is replacing.
+	stopping atomic.Pointer[testbed.Node]
 }
 
 // countingApp serves its short Docker ID, and writes it to numbered log lines. It starts no process per line, which
@@ -154,8 +157,10 @@ func startUpgrade(t *testing.T, release string) *upgrade {
 }
 
 func (u *upgrade) install(n *testbed.Node) {
+	u.stopping.Store(n)
 	n.Stop()
 	n.Install("")
+	u.stopping.Store(nil)
 	n.Start()
 	u.WaitReady()
 }
@@ -254,6 +259,10 @@ func (u *upgrade) load(phase string) (stop func() []string) {
 		app, user := apps[n%len(apps)], u.users[n/len(apps)%len(u.users)]
 		sent.Add(1)
 		status, body, err := user.fetch(m, app)
+		// A stopping manager of a3110a68 or earlier can cancel the last connection that it has accepted.
+		if status == http.StatusBadGateway && u.stopping.Load() == m.Node {
+			err = errors.New(body)
+		}
 		for _, other := range u.Others(m) {
 			if err != nil {
 				retried.Add(1)
