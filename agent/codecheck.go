@@ -13,8 +13,9 @@ import (
 )
 
 const (
-	// checkUntil is the age of a process at which its check must end, because the leader gives up after 5 minutes.
-	checkUntil = 4*time.Minute + 45*time.Second
+	// checkUntil is the age of a process at which its check must end, because the leader gives up after 5 minutes. A
+	// check can then still wait 15 seconds for the app's log.
+	checkUntil = 4*time.Minute + 30*time.Second
 	// checkUser is the name by which apps know the check. No link has such a label.
 	checkUser = "link:(deployment check)"
 	// disposableLinger keeps a session open until the leader has accepted the instance.

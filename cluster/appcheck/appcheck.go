@@ -37,6 +37,8 @@ const (
 	maxRedirects = 5
 	// outputPatience is how long an error may take to reach the log.
 	outputPatience = 2 * time.Second
+	// evidencePatience replaces it where a late error would let a broken app pass. A busy host delays its logs.
+	evidencePatience = 15 * time.Second
 )
 
 // Applies reports whether an app's code is checked. A heartbeat URL is the app's own definition of working.
@@ -180,7 +182,11 @@ func (v *visit) failRequest(ctx context.Context, response *http.Response) {
 
 // awaitError returns the decisive line of an error that the app should have logged, and the output around it.
 func (v *visit) awaitError(ctx context.Context) (line, output string) {
-	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), outputPatience)
+	return v.awaitErrorFor(ctx, outputPatience)
+}
+
+func (v *visit) awaitErrorFor(ctx context.Context, limit time.Duration) (line, output string) {
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), limit)
 	defer cancel()
 	// The output must have settled, because a stack trace arrives line by line.
 	for backoff.Sleep(ctx, 100*time.Millisecond) == nil {

@@ -20,13 +20,17 @@ import (
 
 // These tests use stand-ins for apps that misbehave. The real frameworks are in deploy/testbed/e2e.
 
-func check(ctx context.Context, t *testing.T, app http.HandlerFunc) appcheck.Result {
+func check(ctx context.Context, app http.HandlerFunc) appcheck.Result {
+	return checkWithLog(ctx, app, func(context.Context) []string { return []string{"KeyError: 'gene'"} })
+}
+
+func checkWithLog(ctx context.Context, app http.HandlerFunc, log func(context.Context) []string) appcheck.Result {
 	server := httptest.NewServer(app)
 	defer server.Close()
 	return appcheck.Run(ctx, appcheck.App{
 		URL:    "http://localhost/",
 		Dial:   func(context.Context) (net.Conn, error) { return net.Dial("tcp", server.Listener.Addr().String()) },
-		Output: func(context.Context) []string { return []string{"KeyError: 'gene'"} },
+		Output: log,
 	})
 }
 
@@ -42,13 +46,13 @@ func shinyWith(session func(*websocket.Conn)) http.HandlerFunc {
 }
 
 func TestRun_PassesAnAPIWithoutAStartPage(t *testing.T) {
-	require.Zero(t, check(t.Context(), t, http.NotFound))
+	require.Zero(t, check(t.Context(), http.NotFound))
 }
 
 func TestRun_FollowsFewRedirectsAndOnlyInTheApp(t *testing.T) {
 	for target, want := range map[string]int32{"/again": 6, "http://other.invalid/": 1} {
 		var requests atomic.Int32
-		require.Zero(t, check(t.Context(), t, func(w http.ResponseWriter, r *http.Request) {
+		require.Zero(t, check(t.Context(), func(w http.ResponseWriter, r *http.Request) {
 			requests.Add(1)
 			http.Redirect(w, r, target, http.StatusFound)
 		}))
@@ -57,7 +61,7 @@ func TestRun_FollowsFewRedirectsAndOnlyInTheApp(t *testing.T) {
 }
 
 func TestRun_FailsIfARedirectLeadsToAnError(t *testing.T) {
-	result := check(t.Context(), t, func(w http.ResponseWriter, r *http.Request) {
+	result := check(t.Context(), func(w http.ResponseWriter, r *http.Request) {
 		if r.URL.Path == "/" {
 			http.Redirect(w, r, "app", http.StatusFound)
 			return
@@ -74,18 +78,29 @@ func TestRun_StopsReadingEndlessResponses(t *testing.T) {
 			_, err = w.Write(chunk)
 		}
 	}
-	require.Zero(t, check(t.Context(), t, func(w http.ResponseWriter, _ *http.Request) { flood(w) }))
-	require.Equal(t, appcheck.Result{Session: true}, check(t.Context(), t, shinyWith(func(conn *websocket.Conn) {
+	require.Zero(t, check(t.Context(), func(w http.ResponseWriter, _ *http.Request) { flood(w) }))
+	require.Equal(t, appcheck.Result{Session: true}, check(t.Context(), shinyWith(func(conn *websocket.Conn) {
 		if w, err := conn.Writer(t.Context(), websocket.MessageText); err == nil {
 			flood(w)
 		}
 	})))
 }
 
+func TestRun_FailsAShinyAppWhoseErrorIsLoggedLate(t *testing.T) {
+	logged := time.Now().Add(3 * time.Second)
+	result := checkWithLog(t.Context(), shinyWith(func(*websocket.Conn) {}), func(context.Context) []string {
+		if time.Now().Before(logged) {
+			return nil
+		}
+		return []string{"Warning: Error in library: there is no package called 'DT'"}
+	})
+	require.True(t, result.Failed(), "%+v", result)
+}
+
 func TestRun_WarnsOfASlowApp(t *testing.T) {
 	ctx, cancel := context.WithTimeout(t.Context(), 200*time.Millisecond)
 	defer cancel()
-	result := check(ctx, t, shinyWith(func(*websocket.Conn) { <-t.Context().Done() }))
+	result := check(ctx, shinyWith(func(*websocket.Conn) { <-t.Context().Done() }))
 	require.Equal(t, []wire.Finding{{Kind: wire.Unfinished}}, result.Findings)
 	require.False(t, result.Failed())
 }

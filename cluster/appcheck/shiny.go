@@ -97,7 +97,7 @@ func (s *session) firstFlush(ctx context.Context, init []byte) (flush shinyMessa
 
 // judgeShinyDeath fails an app unless a browser might have kept the session alive with inputs that the check lacks.
 func (v *visit) judgeShinyDeath(ctx context.Context, allInputs, reacted bool) {
-	line, output := v.awaitError(ctx)
+	line, output := v.awaitErrorFor(ctx, evidencePatience)
 	early := !reacted || inServerFunction.MatchString(output)
 	// In Python, code that reads a missing input waits for it.
 	python := strings.Contains(output, traceback)
