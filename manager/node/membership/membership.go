@@ -11,6 +11,7 @@ import (
 	"sync"
 	"time"
 
+	"kiosc/cluster/backoff"
 	"kiosc/cluster/consensus"
 	"kiosc/cluster/msg"
 	"kiosc/cluster/pki"
@@ -217,15 +218,21 @@ func Addresses(node *consensus.Node) []wire.ManagerAddress {
 func (n *Controller) Run(ctx context.Context) error {
 	tick := time.NewTicker(tellEvery)
 	defer tick.Stop()
-	registered := false
+	// A proposal can block for longer than contact, so it must not delay the status reports.
+	var registering sync.WaitGroup
+	defer registering.Wait()
+	registering.Go(func() {
+		for n.node.WaitLeader(ctx) == nil && !n.register(ctx) {
+			if backoff.Sleep(ctx, tellEvery) != nil {
+				return
+			}
+		}
+	})
 	var settings settingsLog
 	for {
 		n.cfg.Peers.Tell(n.Status())
 		n.cfg.Hub.TellVisits()
 		settings.note(n.logger, n.differences(), time.Now())
-		if !registered && n.node.Leader() != "" {
-			registered = n.register(ctx)
-		}
 		select {
 		case <-tick.C:
 		case <-ctx.Done():
