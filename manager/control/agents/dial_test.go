@@ -109,6 +109,25 @@ func TestDial_WaitsForHostsOnlyAfterAStart(t *testing.T) {
 	})
 }
 
+func TestDial_AfterAStartStopsAtARefusalOrCancellation(t *testing.T) {
+	run(t, nil, func(t *testing.T, f *fixture) {
+		d1 := f.Host("d1")
+		d1.Accept = func(stream *wire.Stream) { wire.Write(stream, &wire.ProxyAnswer{Refused: true}) }
+		ctx, cancel := context.WithTimeout(t.Context(), time.Second)
+		defer cancel()
+		began := time.Now()
+		_, err := f.m1.Dial(ctx, "d1", toApp)
+		require.ErrorIs(t, err, agents.ErrNotConnected)
+		require.Equal(t, time.Second, time.Since(began))
+
+		d1.Connect(f.m1)
+		began = time.Now()
+		_, err = f.m1.Dial(t.Context(), "d1", toApp)
+		require.ErrorIs(t, err, agents.ErrRefused)
+		require.Zero(t, time.Since(began))
+	})
+}
+
 // TestDial_ThroughAnotherManager has this manager's own session with the host stand still.
 func TestDial_ThroughAnotherManager(t *testing.T) {
 	run(t, nil, func(t *testing.T, f *fixture) {
