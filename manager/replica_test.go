@@ -35,6 +35,11 @@ func (h *replicaHost) serve(stream *wire.Stream) {
 	}
 	if r, err := http.ReadRequest(bufio.NewReader(stream)); err == nil {
 		_, _ = io.Copy(io.Discard, r.Body)
+		if strings.HasSuffix(r.URL.Path, "/events") { // stays open until the client leaves
+			fmt.Fprint(stream, "HTTP/1.1 200 OK\r\nContent-Type: text/event-stream\r\n\r\n:\n\n")
+			_, _ = io.Copy(io.Discard, stream)
+			return
+		}
 		fmt.Fprintf(stream, "HTTP/1.1 200 OK\r\nConnection: close\r\nContent-Length: %d\r\n\r\n%s", len(h.Name), h.Name)
 	}
 }
@@ -161,6 +166,13 @@ func TestReplicas_NewVisitorsAvoidADrainingHost(t *testing.T) {
 		_, body := n.send(token, "GET", "/containers/api/instances/"+app, nil)
 		return strings.Contains(string(body), `"visitors":1`)
 	}, soon, 20*time.Millisecond, "the user's replica is recorded")
+	// A drain moves a replica without connections after a few seconds.
+	events, err := http.NewRequestWithContext(t.Context(), "GET", address+"events", nil)
+	require.NoError(t, err)
+	session, err := (&http.Client{Transport: user.client.Transport, Jar: user.jar}).Do(events)
+	require.NoError(t, err)
+	defer session.Body.Close()
+	require.Equal(t, "text/event-stream", session.Header.Get("Content-Type"))
 
 	n.api(token, "POST", "/kioscadmin/api/nodes/drain/"+drained, map[string]int{"deadline": 600}, &struct{}{})
 	for i := range 10 {

@@ -155,8 +155,12 @@ func lostLog(t *testing.T, d *durable, _ string) {
 	leader.Kill()
 	behind.Start()
 	require.Contains(t, d.refuses(forgetful), "kiosc node rm")
-	status, err := behind.Status()
-	require.NoError(t, err)
+	var status testbed.Status
+	d.Wait(moment, "the restarted manager reports its status", func() bool {
+		var err error
+		status, err = behind.Status()
+		return err == nil
+	})
 	require.False(t, status.Quorum)
 	leader.Start()
 	leader.WaitReady()

@@ -125,6 +125,7 @@ func TestARunThatEndsLikeTheLast_WritesNothing(t *testing.T) {
 	}})
 	f.lead()
 	f.await("the first run is noted", func() bool { _, ok := f.last("changed"); return ok })
+	require.NoError(t, f.node.Sync(t.Context())) // a change is visible shortly before AppliedIndex includes it
 	index, first := f.node.Store().AppliedIndex(), f.told()
 	f.await("it goes on", func() bool { return runs.Load() >= 4 })
 	require.Equal(t, index, f.node.Store().AppliedIndex())
