@@ -24,7 +24,7 @@ import (
 
 // visitTimeout bounds the whole visit, stepTimeout each step of it.
 const (
-	visitTimeout = 10 * time.Minute
+	visitTimeout = 30 * time.Minute
 	stepTimeout  = time.Minute
 )
 

@@ -109,7 +109,8 @@ func TestAFloodedLogLeavesOthersLive(t *testing.T) {
 	require.LessOrEqual(t, kept+left, all, "no line is counted that is there")
 	require.Positive(t, left, "the log says that it is cut")
 	require.LessOrEqual(t, kept, 500_000, "no more than a log keeps")
-	k.Wait(moment, "memory is given back", func() bool {
+	// An idle Go program collects garbage only every two minutes, and then releases the memory gradually.
+	k.Wait(5*time.Minute, "memory is given back", func() bool {
 		return k.Memory()-manager < growth/2 && agent.Memory()-host < growth/2
 	})
 	t.Logf("after: manager %d MiB, agent %d MiB", k.Memory()>>20, agent.Memory()>>20)

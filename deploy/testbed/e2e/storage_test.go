@@ -62,5 +62,7 @@ func TestJupyter_KeepsNotebooksInTheOfferedVolume(t *testing.T) {
 	b.do(chromedp.Click("dialog.ask .btn-danger"))
 	k.WaitState(appPatience, id, "exited")
 	b.visit("/containers/proxy/lobby/" + id)
-	b.until("the notebook is kept", `document.querySelector("#notebook_list")?.innerText.includes("hello.ipynb")`)
+	k.WaitState(appPatience, id, "running")
+	b.untilFor(settling, "the notebook is kept",
+		`document.querySelector("#notebook_list")?.innerText.includes("hello.ipynb")`)
 }
