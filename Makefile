@@ -90,8 +90,9 @@ test: ## run unit and integration tests with a real Docker Engine, uncached
 test-fast: ## run cached tests, without Docker, clusters, the permission matrix or the race detector
 	$(GOTEST) $(FAST)
 
+# Three tests at a time keep two cores busy; more only starve those that have deadlines.
 e2e: build e2e-needs ## run end-to-end tests with the real binary and a browser
-	GOGC=400 TESTBED_PROGRAM=$(abspath $(PROGRAM)) $(GOTEST) -tags e2e -count 1 -timeout 45m -parallel 4 \
+	GOGC=400 TESTBED_PROGRAM=$(abspath $(PROGRAM)) $(GOTEST) -tags e2e -count 1 -timeout 60m -parallel 3 \
 		./deploy/testbed/e2e ./deploy/testbed/routes ./manager/external/screenshot \
 		./deploy/monitoring ./manager/external/ldap ./manager/service/people ./manager/web/acme ./manager/node/backup
 	$(GOTEST) -tags e2e -count 1 ./cluster/blob ./manager -run 'TestS3_|TestStore_(InS3|LeavesSpace)'

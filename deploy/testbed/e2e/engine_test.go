@@ -24,27 +24,25 @@ import (
 	"kiosc/deploy/testbed"
 )
 
-// TestEngine_PackageTests runs the tests of agent/engine on a Docker host of each kind.
+// TestEngine_PackageTests runs the tests of agent/engine with the containerd image store. make test runs them on this
+// machine's Docker.
 func TestEngine_PackageTests(t *testing.T) {
 	t.Parallel()
 	const dir = "../../../agent/engine"
 	binary := filepath.Join(t.TempDir(), "engine.test")
 	out, err := exec.Command("go", "test", "-vet=off", "-c", "-o", binary, dir).CombinedOutput()
 	require.NoError(t, err, "%s", out)
-	testbed.EachEngine(t, func(t *testing.T, kind testbed.Engine) {
-		m := testbed.Up(t, 1, 0, kind)
-		info := m.Docker("d1", "info", "--format", "{{.ServerVersion}} {{.DriverStatus}}")
-		require.Equal(t, kind == testbed.Containerd, strings.Contains(info, "io.containerd.snapshotter"), info)
-		cmd := m.Enter("d1", binary, "-test.timeout=10m", "-test.v")
-		cmd.Dir = dir
-		out, err := cmd.CombinedOutput()
-		if err != nil {
-			t.Fatalf("%s: %v\n%s", info, err, out)
-		}
-		require.Contains(t, string(out), "--- PASS: TestContainers/LifeOfAContainer")
-		t.Logf("Docker %s: %d passed, %d skipped", info, strings.Count(string(out), "--- PASS"),
-			strings.Count(string(out), "--- SKIP"))
-	})
+	m := testbed.Up(t, 1, 0, testbed.Containerd)
+	info := m.Docker("d1", "info", "--format", "{{.ServerVersion}} {{.DriverStatus}}")
+	require.Contains(t, info, "io.containerd.snapshotter")
+	cmd := m.Enter("d1", binary, "-test.timeout=10m", "-test.v")
+	cmd.Dir = dir
+	if out, err = cmd.CombinedOutput(); err != nil {
+		t.Fatalf("%s: %v\n%s", info, err, out)
+	}
+	require.Contains(t, string(out), "--- PASS: TestContainers/LifeOfAContainer")
+	t.Logf("Docker %s: %d passed, %d skipped", info, strings.Count(string(out), "--- PASS"),
+		strings.Count(string(out), "--- SKIP"))
 }
 
 // stallLayer sends half of a layer and then nothing.

@@ -30,13 +30,14 @@ const (
 // Manager and agent are one process here.
 func TestLargeBodies(t *testing.T) {
 	t.Parallel()
-	t.Run("HTTP/1.1 and sockets", func(t *testing.T) { passLargeBodies(t, "KIOSC_HANDOVER=true") })
-	t.Run("HTTP/2 and the tunnel", func(t *testing.T) {
-		passLargeBodies(t, "KIOSC_TLS_SELF_SIGNED=true", "KIOSC_HANDOVER=false")
-	})
+	t.Run("HTTP/1.1 and sockets", func(t *testing.T) { passLargeBodies(t, counted, "KIOSC_HANDOVER=true") })
+	// The full size takes minutes on this path, so TestSoak_LargeBodiesThroughTheTunnel sends it.
+	t.Run("HTTP/2 and the tunnel", func(t *testing.T) { passLargeBodies(t, counted/16, throughTheTunnel...) })
 }
 
-func passLargeBodies(t *testing.T, settings ...string) {
+var throughTheTunnel = []string{"KIOSC_TLS_SELF_SIGNED=true", "KIOSC_HANDOVER=false"}
+
+func passLargeBodies(t *testing.T, largest int64, settings ...string) {
 	const (
 		growth = 32 << 20
 		image  = "kiosc-e2e/bytes:1"
@@ -70,14 +71,14 @@ func passLargeBodies(t *testing.T, settings ...string) {
 		require.Equal(t, k.TLS, answer.ProtoMajor == 2)
 		return answer.Body
 	}
-	for size, length := range map[int64]int64{counted: counted, inChunks: -1} {
+	for size, length := range map[int64]int64{largest: largest, inChunks: -1} {
 		began := time.Now()
 		taken, err := io.ReadAll(ask(http.MethodPost, "", io.LimitReader(zeros{}, size), length))
 		require.NoError(t, err)
 		require.Equal(t, fmt.Sprint(size), string(taken))
 		t.Logf("up, length %d: %s", length, time.Since(began))
 	}
-	for query, size := range map[string]int64{"?n=%d": counted, "?n=%d&chunked=1": inChunks} {
+	for query, size := range map[string]int64{"?n=%d": largest, "?n=%d&chunked=1": inChunks} {
 		began := time.Now()
 		// in larger pieces than io.Discard itself would take
 		n, err := io.CopyBuffer(struct{ io.Writer }{io.Discard}, ask(http.MethodGet, fmt.Sprintf(query, size), nil, 0),
