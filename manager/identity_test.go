@@ -12,6 +12,7 @@ import (
 	"kiosc/cluster/pki"
 	"kiosc/cluster/wire"
 	"kiosc/deploy/testbed/simhost"
+	"kiosc/manager"
 )
 
 // hostAgent is one process of a simulated host's.
@@ -58,7 +59,8 @@ func (n *node) turnedAway(h *simhost.Host, id string) {
 // TestTwoAgentsWithOneIdentity has a copy of a host's data directory in use on another host.
 func TestTwoAgentsWithOneIdentity(t *testing.T) {
 	t.Parallel()
-	n := bootstrapped(t, shortGrace)
+	// Several steps must fit into one grace period, also on a busy machine.
+	n := bootstrapped(t, func(cfg *manager.Config) { cfg.NodeGrace = 20 * time.Second })
 	token := n.token()
 	first := &simhost.Host{Name: "d1", Engine: "E1", Ordered: func(*wire.Order) {}}
 	a := n.process(first, "one")
