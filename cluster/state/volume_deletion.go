@@ -53,6 +53,11 @@ func (tx *Tx) VolumeDeletions() (list []VolumeDeletion, err error) {
 	return list, err
 }
 
+// VolumeDeletion returns a node's pending deletion by its ID.
+func (tx *Tx) VolumeDeletion(node, id string) (VolumeDeletion, bool, error) {
+	return get[VolumeDeletion](tx, bucketVolumeDeletions, key(node, id))
+}
+
 // DeletesVolume reports whether a node has yet to delete a volume with this name.
 func (tx *Tx) DeletesVolume(node string, r VolumeRef) bool {
 	return tx.raw(bucketVolumeDeletions, key(node, r.deletionID(node))) != nil
@@ -71,8 +76,8 @@ func (tx *Tx) awaitsPredecessor(v *Volume) bool {
 	return tx.FeatureLevel() >= Level7 && v.Reserved && tx.DeletesVolume(v.Host, v.VolumeRef)
 }
 
-// endVolumeDeletion handles a report that belongs to no container. If the host could not delete the volume, its next
-// inventory brings the record back.
+// endVolumeDeletion handles a report that belongs to no container. If the host has kept the volume because it is in
+// use, its next inventory brings the record back.
 func (c *ContainerReported) endVolumeDeletion(tx *Tx) error {
 	at := key(c.Node, c.Container)
 	if !c.Done || tx.raw(bucketVolumeDeletions, at) == nil {

@@ -104,5 +104,5 @@ func (s *orderStream) warnings(needs networkNeeds) (list []msg.Text) {
 				"their project can connect to them. Upgrade the agent.")
 		}
 	}
-	return slices.Concat(list, host.egress.warnings(needs), host.warnings)
+	return slices.Concat(list, s.deletionWarnings(), host.egress.warnings(needs), host.warnings)
 }

@@ -3,6 +3,7 @@ package dispatch
 import (
 	"errors"
 	"fmt"
+	"maps"
 
 	"kiosc/cluster/msg"
 	"kiosc/cluster/state"
@@ -113,4 +114,5 @@ func (s *orderStream) forget(pending map[string]bool) {
 			delete(s.sent, id)
 		}
 	}
+	maps.DeleteFunc(s.failedDeletions, func(id string, _ failedDeletion) bool { return !pending[id] })
 }

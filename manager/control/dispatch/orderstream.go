@@ -55,6 +55,8 @@ type orderStream struct {
 	removal   time.Time               // when the host was last told to remove it
 	// unconfirmed are the repositories of the deleted volumes for which an inventory has been requested.
 	unconfirmed []string
+	// failedDeletions are the volume deletions that wait for another attempt, by ID.
+	failedDeletions map[string]failedDeletion
 }
 
 // hostStatus is how a host stands, as its stream of orders shows.

@@ -40,6 +40,9 @@ func (s *orderStream) storeReports(ctx context.Context, reports <-chan *wire.Rep
 // reasons of the host isn't done: another host is to try it.
 func (s *orderStream) store(ctx context.Context, r *wire.Report) (news bool, err error) {
 	c := s.command(r)
+	if retried, err := s.retryDeletion(c); err != nil || retried {
+		return false, err
+	}
 	if r.Done && r.HostFault && s.lead.failures.mayRetry(r.Container, r.Generation, s.node) {
 		c.Done = false
 		c.Lines = slices.DeleteFunc(c.Lines, func(line state.LogEntry) bool {

@@ -252,7 +252,8 @@ func (s *orderStream) noteUnconfirmed(repositories []string) (added bool) {
 func (s *orderStream) sendVolumeDeletion(d state.VolumeDeletion) error {
 	order := sentOrder{generation: 1, action: state.Delete}
 	s.mu.Lock()
-	due := s.host.ready && s.host.dockerAway.IsZero() && s.sent[d.ID] != order
+	due := s.host.ready && s.host.dockerAway.IsZero() && s.sent[d.ID] != order &&
+		!time.Now().Before(s.failedDeletions[d.ID].retryAt)
 	s.mu.Unlock()
 	if !due {
 		return nil

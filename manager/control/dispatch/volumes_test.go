@@ -1,11 +1,14 @@
 package dispatch_test
 
 import (
+	"fmt"
+	"sync/atomic"
 	"testing"
 	"time"
 
 	"github.com/stretchr/testify/require"
 
+	"kiosc/cluster/msg"
 	"kiosc/cluster/spec"
 	"kiosc/cluster/state"
 	"kiosc/cluster/transfer"
@@ -281,6 +284,40 @@ func TestVolumes_DeletionOnADeadHostBlocksNoOther(t *testing.T) {
 			f.requireOn(d2, id)
 			f.actAndWait(id, state.Delete)
 		}
+	})
+}
+
+func TestVolumes_FailedDeletionIsRetried(t *testing.T) {
+	run(t, func(t *testing.T, f *fixture) {
+		f.Do(&state.FinalSnapshotsSet{Off: true})
+		var attempts atomic.Int32
+		d1 := f.volumeHost("d1", dataVolume)
+		d1.Fails = func(o *wire.Order) string {
+			if o.Action == "delete" && attempts.Add(1) <= 3 {
+				return "device or resource busy"
+			}
+			return ""
+		}
+		f.connect(d1)
+		f.Do(&state.VolumeDeleted{Volume: state.VolumeRef(dataVolume)})
+		memory.Pass(35 * time.Second)
+		f.inventories()
+		require.EqualValues(t, 3, attempts.Load(), "immediately, and after 10 and 20 more seconds")
+		require.True(t, d1.Volumes.Has(dataVolume))
+		require.Contains(t, fmt.Sprint(msg.Strings(f.m1.Warnings()["d1"])), "data was: device or resource busy")
+		f.View(func(tx *state.Tx) error {
+			v, err := tx.Volume(state.VolumeRef(dataVolume))
+			require.Empty(t, v.Host, "the inventory does not bring it back")
+			return err
+		})
+
+		f.container("c1", mounting("data"))
+		memory.Pass(time.Second)
+		require.False(t, d1.Has("c1"), "a new volume must not get the deleted files")
+		memory.Pass(time.Minute)
+		require.EqualValues(t, 4, attempts.Load())
+		f.requireOn(d1, "c1")
+		require.Empty(t, f.m1.Warnings()["d1"])
 	})
 }
 
