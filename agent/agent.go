@@ -17,6 +17,7 @@ import (
 	"kiosc/agent/volumejobs"
 	"kiosc/cluster/backoff"
 	"kiosc/cluster/pki"
+	"kiosc/cluster/transfer"
 	"kiosc/cluster/wire"
 )
 
@@ -79,6 +80,8 @@ type Agent struct {
 	volumes   *volumejobs.Jobs
 	sizes     *sizes.Meter
 	bundles   *bundles.Cache
+
+	resticCheck transfer.ResticCheck
 
 	stopping chan struct{} // closed when the shutdown begins
 

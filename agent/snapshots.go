@@ -16,12 +16,8 @@ import (
 	"kiosc/cluster/transfer"
 )
 
-const (
-	// resticMemory includes restic's cache and temporary files.
-	resticMemory = 2 << 30
-	// findResticEvery is how soon an installation of restic is noticed.
-	findResticEvery = 10 * time.Second
-)
+// resticMemory includes restic's cache and temporary files.
+const resticMemory = 2 << 30
 
 func (a *Agent) handleSnapshotJobs(h transfer.Handlers) {
 	transfer.Handle(h, a.takeSnapshot)
@@ -35,14 +31,15 @@ func (a *Agent) findRestic() (string, error) {
 		a.engine.Warn("restic", msg.OfError(transfer.ErrNoRestic))
 		return "", transfer.ErrNoRestic
 	}
-	a.engine.Warn("restic", "")
+	a.engine.Warn("restic", a.resticCheck.Warning())
 	return path, nil
 }
 
 func (a *Agent) watchRestic(ctx context.Context) {
 	for ctx.Err() == nil {
+		a.resticCheck.Update(ctx)
 		_, _ = a.findRestic()
-		_ = backoff.Sleep(ctx, findResticEvery)
+		_ = backoff.Sleep(ctx, transfer.FindResticEvery)
 	}
 }
 

@@ -10,6 +10,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"kiosc/cluster/backoff"
 	"kiosc/cluster/blob"
 	"kiosc/cluster/consensus"
 	"kiosc/cluster/fault"
@@ -90,6 +91,7 @@ type Controller struct {
 	store      *state.Store
 	operations *operation.Handle[input, state.Snapshot]
 	current    atomic.Pointer[leadership] // nil unless this manager leads
+	restic     transfer.ResticCheck
 }
 
 // New returns a Controller, and registers its kind of operation. Its Verify and Collect must be registered with the
@@ -137,6 +139,18 @@ func (c *Controller) KeepDeleted() time.Duration { return c.settings().KeepDelet
 func (c *Controller) Warnings() []msg.Text {
 	if _, err := findRestic(); err != nil {
 		return []msg.Text{msg.OfError(err)}
+	}
+	if outdated := c.restic.Warning(); outdated != "" {
+		return []msg.Text{outdated}
+	}
+	return nil
+}
+
+// WatchRestic keeps the warning about restic's version current until ctx ends.
+func (c *Controller) WatchRestic(ctx context.Context) error {
+	for ctx.Err() == nil {
+		c.restic.Update(ctx)
+		_ = backoff.Sleep(ctx, transfer.FindResticEvery)
 	}
 	return nil
 }
