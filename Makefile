@@ -95,7 +95,7 @@ e2e: build e2e-needs ## run end-to-end tests with the real binary and a browser
 	GOGC=400 TESTBED_PROGRAM=$(abspath $(PROGRAM)) $(GOTEST) -tags e2e -count 1 -timeout 60m -parallel 3 \
 		./deploy/testbed/e2e ./deploy/testbed/routes ./manager/external/screenshot \
 		./deploy/monitoring ./manager/external/ldap ./manager/service/people ./manager/web/acme ./manager/node/backup
-	$(GOTEST) -tags e2e -count 1 ./cluster/blob ./manager -run 'TestS3_|TestStore_(InS3|LeavesSpace)'
+	$(GOTEST) -tags e2e -count 1 ./cluster/blob ./manager -run 'TestS3_|TestStore_(InS3|LeavesSpace|Faults)'
 
 SOAK ?= 30m
 SEED ?= 1
@@ -119,7 +119,7 @@ e2e-needs: ## install the prerequisites of make e2e: packages, two Docker Engine
 		/usr/share/fonts/truetype/dejavu=fonts-dejavu-core caddy=caddy nginx=nginx haproxy=haproxy slapd=slapd \
 		/usr/share/doc/postgresql=postgresql docker-registry=docker-registry mmdebstrap=mmdebstrap \
 		/lib/systemd/systemd=systemd docker-compose=docker-compose promtool=prometheus nft=nftables restic=restic \
-		/etc/ssl/certs/ca-certificates.crt=ca-certificates tinyproxy=tinyproxy-bin openssl=openssl
+		/etc/ssl/certs/ca-certificates.crt=ca-certificates tinyproxy=tinyproxy-bin openssl=openssl chattr=e2fsprogs
 	$(APT_LOCK) deploy/testbed/need-engine
 	deploy/testbed/need-apps
 	deploy/testbed/need-base

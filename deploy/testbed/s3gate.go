@@ -3,6 +3,7 @@ package testbed
 import (
 	"bytes"
 	"crypto/tls"
+	"fmt"
 	"io"
 	"net/http"
 	"net/http/httptest"
@@ -10,12 +11,18 @@ import (
 	"slices"
 	"sync"
 	"sync/atomic"
+
+	"kiosc/cluster/blob/s3"
 )
 
-// S3Gate is a proxy on loopback that holds chosen requests to an S3 server.
+// S3Gate is a proxy on loopback that holds chosen requests to an S3 server, or rejects uploads.
 type S3Gate struct {
 	// Env has the settings with which managers use the server through the gate.
 	Env []string
+	// Config has the same settings for a manager in the test's process.
+	Config s3.Config
+
+	rejection atomic.Pointer[string]
 
 	proxy *httputil.ReverseProxy
 	mu    sync.Mutex
@@ -51,7 +58,15 @@ func (s *S3) Gate() *S3Gate {
 		"AWS_ACCESS_KEY_ID=" + s.AccessKey,
 		"AWS_SECRET_ACCESS_KEY=" + s.SecretKey,
 	}
+	g.Config = s3.Config{Endpoint: server.URL, AccessKey: s.AccessKey, SecretKey: s.SecretKey}
 	return g
+}
+
+// RejectUploads answers uploads with status 403 and an S3 error code, until stop is called. The server itself has no
+// quotas.
+func (g *S3Gate) RejectUploads(code string) (stop func()) {
+	g.rejection.Store(&code)
+	return func() { g.rejection.Store(nil) }
 }
 
 // NewHold prepares a hold of the requests that selects accepts. selects must be safe for concurrent use.
@@ -82,6 +97,11 @@ func (h *S3Hold) Release() {
 func (g *S3Gate) serve(w http.ResponseWriter, r *http.Request) {
 	body, err := io.ReadAll(r.Body) // a server notices a disconnect only after it has read the body
 	if err != nil {
+		return
+	}
+	if code := g.rejection.Load(); code != nil && (r.Method == http.MethodPut || r.Method == http.MethodPost) {
+		w.WriteHeader(http.StatusForbidden)
+		fmt.Fprintf(w, "<Error><Code>%s</Code></Error>", *code)
 		return
 	}
 	r.Body = io.NopCloser(bytes.NewReader(body))

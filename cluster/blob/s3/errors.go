@@ -68,9 +68,8 @@ func (b *Client) refused(answer minio.ErrorResponse) error {
 }
 
 func (b *Client) full() error {
-	return unavailable(msg.New(
-		"The S3 store at %s has no space left for the bucket %s. Free up space, or raise the bucket's "+
-			"quota.", b.store, b.name))
+	return fault.New(fault.NoRoom, msg.New("The S3 store at %s has no space left for the bucket %s. Free up space, "+
+		"or raise the bucket's quota.", b.store, b.name))
 }
 
 // fault makes an error that people see, of a sentence whose first value is the store.

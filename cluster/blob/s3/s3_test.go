@@ -60,6 +60,7 @@ func TestRefusals(t *testing.T) {
 		require.ErrorAs(t, err, &shown)
 		require.Contains(t, shown.Message.String(), "The S3 store at "+store.URL+" "+want)
 		require.NotContains(t, shown.Message.String(), "the-secret")
+		require.Equal(t, code == "QuotaExceeded", shown.Code == fault.NoRoom, code)
 	}
 }
 

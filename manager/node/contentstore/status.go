@@ -129,7 +129,10 @@ func (s *Service) problems(h *health) (list []msg.Text) {
 		list = append(list, msg.New("Some managers do not share the content store: %s. While one of them is the "+
 			"leader, volumes get no snapshots and images are not archived.", strings.Join(apart, ", ")))
 	}
-	if h.full || h.free < h.total/lowShare {
+	if h.full && h.total == 0 { // the size of a bucket is unknown
+		list = append(list, msg.New("The content store at %s is full, so snapshots and the image archive have "+
+			"stopped. Free up space, or raise the bucket's quota.", h.place.name))
+	} else if h.full || h.free < h.total/lowShare {
 		list = append(list, msg.New("The content store is nearly full: %s are left at %s. Snapshots and the image "+
 			"archive stop when it is full.", msg.Bytes(h.free), h.place.name))
 	}
