@@ -4,6 +4,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"regexp"
 	"testing"
 	"time"
 
@@ -12,12 +13,18 @@ import (
 	"kiosc/cluster/transfer"
 )
 
-func TestResticCheck_AcceptsTheInstalledRestic(t *testing.T) {
-	_, err := exec.LookPath("restic")
+func TestResticCheck_ReadsTheOutputOfTheInstalledRestic(t *testing.T) {
+	out, err := exec.Command("restic", "version").Output()
 	require.NoError(t, err)
+	dir := t.TempDir()
+	older := regexp.MustCompile(`\d+\.\d+\.\d+`).ReplaceAllString(string(out), "0.13.1")
+	require.NoError(t, os.WriteFile(filepath.Join(dir, "restic"), []byte("#!/bin/sh\necho '"+older+"'\n"), 0o700))
 	var check transfer.ResticCheck
 	check.Update(t.Context())
 	require.Empty(t, check.Warning())
+	t.Setenv("PATH", dir)
+	check.Update(t.Context())
+	require.Contains(t, check.Warning().String(), "is version 0.13.")
 }
 
 // Scripts stand in for other versions of restic.

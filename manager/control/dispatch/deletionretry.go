@@ -8,6 +8,7 @@ import (
 
 	"kiosc/cluster/backoff"
 	"kiosc/cluster/msg"
+	"kiosc/cluster/spec"
 	"kiosc/cluster/state"
 )
 
@@ -61,4 +62,13 @@ func (s *orderStream) deletionWarnings() []msg.Text {
 	})
 	return []msg.Text{msg.New("Deleted volumes that this host could not remove: %d. Kiosc keeps trying. The error "+
 		"for %s was: %s", len(s.failedDeletions), worst.volume.Name, worst.cause)}
+}
+
+// hostsDeleting returns the hosts on which a start would wait for the deletion of an earlier volume.
+func hostsDeleting(tx *state.Tx, hosts []string, c *state.Instance) []string {
+	return slices.DeleteFunc(slices.Clone(hosts), func(node string) bool {
+		return !slices.ContainsFunc(c.Spec.Volumes, func(v spec.VolumeMount) bool {
+			return tx.DeletesVolume(node, state.VolumeRef{Project: c.Project, Name: v.Name})
+		})
+	})
 }

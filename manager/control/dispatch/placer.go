@@ -24,6 +24,8 @@ type placer struct {
 	ids   []string            // of hosts, to go through them always alike
 	only  map[string][]string // by container: the hosts to which its image restricts pick, if there is an entry
 
+	// deleting are, by container, the hosts that have yet to delete an earlier volume with a name that it uses.
+	deleting  map[string][]string
 	transfers *volumetransfer.Planner
 
 	restricts map[string]bool // by project; see restricted
@@ -41,6 +43,7 @@ func (l *leadership) placer(v *view) *placer {
 		lead:      l,
 		hosts:     make(map[string]*schedule.Host, len(v.agents)),
 		homes:     make(map[string][]string),
+		deleting:  make(map[string][]string),
 		data:      v.data,
 		only:      make(map[string][]string),
 		tried:     v.tried,
@@ -84,7 +87,9 @@ func (p *placer) pick(c *state.Instance) (id string, reason msg.Text) {
 			continue
 		}
 		if id != c.Node && !slices.Contains(failed, id) && !slices.Contains(p.transfers.StaleHosts(c), id) {
-			hosts = append(hosts, p.transfers.Readmit(c, *p.hosts[id]))
+			h := p.transfers.Readmit(c, *p.hosts[id])
+			h.Shaky = h.Shaky || slices.Contains(p.deleting[c.ID], id)
+			hosts = append(hosts, h)
 		}
 	}
 	want := p.want(c)

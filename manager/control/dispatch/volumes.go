@@ -254,18 +254,22 @@ func (s *orderStream) sendVolumeDeletion(d state.VolumeDeletion) error {
 	s.mu.Lock()
 	due := s.host.ready && s.host.dockerAway.IsZero() && s.sent[d.ID] != order &&
 		!time.Now().Before(s.failedDeletions[d.ID].retryAt)
+	if due {
+		s.sent[d.ID] = order // before the write, because a failure can be reported immediately
+	}
 	s.mu.Unlock()
 	if !due {
 		return nil
 	}
 	spec := wire.Spec{Project: d.Volume.Project, Volumes: []wire.Volume{{Name: d.Volume.Name, Evict: d.Evict}}}
 	deletion := &wire.Order{Term: s.lead.term, Container: d.ID, Generation: 1, Action: string(state.Delete), Spec: spec}
-	if err := s.write(deletion); err != nil {
-		return err
-	}
+	err := s.write(deletion)
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.sent[d.ID] = order
+	if err != nil {
+		delete(s.sent, d.ID)
+		return err
+	}
 	delete(s.listed, wire.VolumeRef(d.Volume))
 	return nil
 }
@@ -280,6 +284,9 @@ func (p *placer) locateVolumes(ctx context.Context, c *state.Instance) (located 
 	err = p.d.store.View(func(tx *state.Tx) (err error) {
 		if p.homes[c.ID], err = tx.HomesOf(c); err == nil && (c.Status.Starting() || !c.Status.Pending()) {
 			awaited, err = tx.HostsAwaitedBy(c)
+		}
+		if len(p.homes[c.ID]) == 0 {
+			p.deleting[c.ID] = hostsDeleting(tx, p.ids, c)
 		}
 		return err
 	})

@@ -1,6 +1,7 @@
 package dispatch_test
 
 import (
+	"errors"
 	"fmt"
 	"sync/atomic"
 	"testing"
@@ -318,6 +319,46 @@ func TestVolumes_FailedDeletionIsRetried(t *testing.T) {
 		require.EqualValues(t, 4, attempts.Load())
 		f.requireOn(d1, "c1")
 		require.Empty(t, f.m1.Warnings()["d1"])
+	})
+}
+
+func TestVolumes_AvoidAHostThatCannotDeleteAnEarlierOne(t *testing.T) {
+	run(t, func(t *testing.T, f *fixture) {
+		var target atomic.Value
+		f.Refuse(func(c state.Command) error { // the simulated hosts copy nothing
+			if advanced, ok := c.(*state.VolumeTransferAdvanced); ok {
+				target.Store(advanced.To)
+				return errors.New("not now")
+			}
+			return nil
+		})
+		f.m1.stop()
+		f.m1 = f.manager("m2", func(cfg *dispatch.Config) { cfg.Transfers = noTransfers{} })
+		f.m1.lead()
+		f.Do(&state.FinalSnapshotsSet{Off: true})
+		d1, d2, d3 := f.volumeHost("d1", dataVolume), f.volumeHost("d2"), f.volumeHost("d3")
+		d1.SupportsBundles, d2.SupportsBundles, d3.SupportsBundles = true, true, true
+		d1.Fails = func(o *wire.Order) string { return map[string]string{"delete": "read-only file system"}[o.Action] }
+		f.connect(d1)
+		f.connect(d2)
+		volume := state.VolumeRef(dataVolume)
+		f.Do(&state.VolumeDeleted{Volume: volume})
+		f.made("c1", mounting("data"))
+		f.actAndWait("c1", state.Start)
+		f.requireOn(d2, "c1")
+
+		f.Do(&state.VolumeTransferRequested{ID: "t1", Volume: volume, Kind: state.TransferMove, At: time.Now().UTC()})
+		memory.Pass(5 * time.Minute)
+		require.Nil(t, target.Load())
+		f.View(func(tx *state.Tx) error {
+			move, err := tx.TransferOf(volume)
+			require.Equal(t, state.TransferQueued, move.Phase)
+			require.Equal(t, "Waiting for d1 to delete an earlier copy of the volume.", move.Status.String())
+			return err
+		})
+		f.connect(d3)
+		memory.Pass(time.Minute)
+		require.Equal(t, "d3", target.Load())
 	})
 }
 

@@ -65,6 +65,7 @@ func (p *Planner) advanceQueue(ctx context.Context, active []state.VolumeTransfe
 func (p *Planner) startTransfer(ctx context.Context, t *state.VolumeTransfer) (started bool, err error) {
 	var to string
 	var obstacle msg.Text
+	var deleting bool
 	err = p.cfg.Store.View(func(tx *state.Tx) error {
 		affected, err := tx.InstancesAffectedBy(t)
 		from := p.hosts[t.From]
@@ -72,6 +73,9 @@ func (p *Planner) startTransfer(ctx context.Context, t *state.VolumeTransfer) (s
 			obstacle = state.TransferVisitorsText
 		} else if err == nil {
 			to, obstacle, err = p.pickTarget(tx, t, affected)
+		}
+		if deleting = to != "" && deletesEarlierCopy(tx, t, to); deleting {
+			to, obstacle = "", msg.New("Waiting for %s to delete an earlier copy of the volume.", p.hosts[to].Node.Name)
 		}
 		return err
 	})
@@ -83,12 +87,17 @@ func (p *Planner) startTransfer(ctx context.Context, t *state.VolumeTransfer) (s
 		advanced, err := p.cfg.Node.Propose(ctx, &state.VolumeTransferAdvanced{ID: t.ID, Phase: state.TransferCopying,
 			To: to, At: time.Now().UTC()})
 		return advanced == true, err
-	case (t.Cause == "" || t.Cause == state.ForColocate) && !p.awaitsHosts(t):
+	case (t.Cause == "" || t.Cause == state.ForColocate) && !deleting && !p.awaitsHosts(t):
 		return false, fault.New(fault.Conflict, obstacle)
 	case obstacle != t.Status:
 		_, err = p.cfg.Node.Propose(ctx, &state.VolumeTransferProgressed{ID: t.ID, Status: obstacle})
 	}
 	return false, err
+}
+
+// deletesEarlierCopy reports whether a transfer must wait for a deletion on a host, which can keep failing.
+func deletesEarlierCopy(tx *state.Tx, t *state.VolumeTransfer, node string) bool {
+	return slices.ContainsFunc(t.Refs(), func(r state.VolumeRef) bool { return tx.DeletesVolume(node, r) })
 }
 
 func (p *Planner) awaitsHosts(t *state.VolumeTransfer) bool {
@@ -136,6 +145,7 @@ func (p *Planner) pickTarget(tx *state.Tx, t *state.VolumeTransfer,
 			msg.Join(" ", against[:min(len(against), maxReasons)]...)), nil
 	}
 	neighbors, err := tx.Volumes().NeighborHosts(t.Refs()[0])
+	fitting = preferring(fitting, func(h schedule.Host) bool { return !deletesEarlierCopy(tx, t, h.Node.ID) })
 	fitting = preferring(fitting, func(h schedule.Host) bool { return slices.Contains(neighbors, h.Node.ID) })
 	fitting = preferring(fitting, func(h schedule.Host) bool { return h.Node.ID != t.Avoid })
 	id, reason = schedule.Pick(wants[0], fitting)
