@@ -26,8 +26,8 @@ import (
 // faultyStore is a manager whose store can fail. Each fault lasts until its end is called.
 type faultyStore struct {
 	*node
-	// files is the directory with the store's objects.
-	files                                 string
+	// files is the directory with the store's objects, and whenFull the problem that a full store reports.
+	files, whenFull                       string
 	fill, protect, stall, makeUnreachable func() (end func())
 }
 
@@ -42,8 +42,9 @@ func faultyDirectory(t *testing.T) faultyStore {
 			soon, 20*time.Millisecond)
 	}
 	return faultyStore{
-		node:  n,
-		files: dir,
+		node:     n,
+		files:    dir,
+		whenFull: "nearly full",
 		fill: func() func() {
 			filler := filepath.Join(mount, "filler")
 			require.ErrorIs(t, os.WriteFile(filler, make([]byte, 64<<20), 0o600), syscall.ENOSPC)
@@ -74,10 +75,11 @@ func faultyBucket(t *testing.T) faultyStore {
 	gate := server.Gate()
 	n := startStore(t, func(cfg *manager.Config) { cfg.Store.Location, cfg.Store.S3 = "s3://kiosc/store", gate.Config })
 	return faultyStore{
-		node:    n,
-		files:   filepath.Join(server.Dir, "kiosc", "store"),
-		fill:    func() func() { return gate.RejectUploads("QuotaExceeded") },
-		protect: func() func() { return gate.RejectUploads("AccessDenied") },
+		node:     n,
+		files:    filepath.Join(server.Dir, "kiosc", "store"),
+		whenFull: "is full, so snapshots and the image archive have stopped",
+		fill:     func() func() { return gate.RejectUploads("QuotaExceeded") },
+		protect:  func() func() { return gate.RejectUploads("AccessDenied") },
 		stall: func() func() {
 			hold := gate.NewHold(func(*http.Request) bool { return true })
 			hold.Begin()
@@ -129,7 +131,7 @@ func TestStore_FaultsHaveTheSameEffectOnBothBackends(t *testing.T) {
 }
 
 func (s faultyStore) requireReadAndCollected(store blob.Store) {
-	require.True(s, s.awaitStore("full").Available)
+	require.True(s, s.awaitStore(s.whenFull).Available)
 	for _, size := range []int{1, 9 << 20} { // S3 uploads the larger one in parts
 		err := store.Put(context.Background(), "notes/rejected", bytes.NewReader(make([]byte, size)), -1)
 		require.Equal(s, fault.NoRoom, fault.CodeOf(err), "%d bytes: %v", size, err)

@@ -63,6 +63,11 @@ func (tx *Tx) DeletesVolume(node string, r VolumeRef) bool {
 	return tx.raw(bucketVolumeDeletions, key(node, r.deletionID(node))) != nil
 }
 
+// AwaitsDeletion reports whether a node must delete an earlier copy before it can be the transfer's target.
+func (t *VolumeTransfer) AwaitsDeletion(tx *Tx, node string) bool {
+	return slices.ContainsFunc(t.Refs(), func(r VolumeRef) bool { return tx.DeletesVolume(node, r) })
+}
+
 // holdsVolume reports whether a node keeps a deleted volume with this name for its final snapshot. The deletion of a
 // successor, which cannot exist there yet, must not bypass that.
 func (tx *Tx) holdsVolume(node string, r VolumeRef) bool {

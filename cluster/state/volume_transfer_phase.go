@@ -35,7 +35,7 @@ func (c *VolumeTransferAdvanced) apply(tx *Tx) (any, error) {
 	}
 	switch c.Phase {
 	case TransferCopying:
-		if slices.ContainsFunc(t.Refs(), func(r VolumeRef) bool { return tx.DeletesVolume(t.To, r) }) {
+		if t.AwaitsDeletion(tx, t.To) {
 			return false, nil
 		}
 		t.Staging, err = t.beginsWithStaging(tx)

@@ -4,6 +4,8 @@
 // invitation's ticket, and both sides start hashicorp/yamux on it. The manager opens one stream for the job, its
 // progress and its result. The agent opens the streams for the data.
 //
+// It also has what managers and agents share about restic, including the check that runs it to learn its version.
+//
 // Invariants:
 //   - A connection carries one job, so bulk data never delays visitors or leases. Closing it cancels the job.
 //   - An agent reaches only what the manager serves for that job. It cannot request content by name.

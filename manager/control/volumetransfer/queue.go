@@ -74,7 +74,7 @@ func (p *Planner) startTransfer(ctx context.Context, t *state.VolumeTransfer) (s
 		} else if err == nil {
 			to, obstacle, err = p.pickTarget(tx, t, affected)
 		}
-		if deleting = to != "" && deletesEarlierCopy(tx, t, to); deleting {
+		if deleting = to != "" && t.AwaitsDeletion(tx, to); deleting {
 			to, obstacle = "", msg.New("Waiting for %s to delete an earlier copy of the volume.", p.hosts[to].Node.Name)
 		}
 		return err
@@ -93,11 +93,6 @@ func (p *Planner) startTransfer(ctx context.Context, t *state.VolumeTransfer) (s
 		_, err = p.cfg.Node.Propose(ctx, &state.VolumeTransferProgressed{ID: t.ID, Status: obstacle})
 	}
 	return false, err
-}
-
-// deletesEarlierCopy reports whether a transfer must wait for a deletion on a host, which can keep failing.
-func deletesEarlierCopy(tx *state.Tx, t *state.VolumeTransfer, node string) bool {
-	return slices.ContainsFunc(t.Refs(), func(r state.VolumeRef) bool { return tx.DeletesVolume(node, r) })
 }
 
 func (p *Planner) awaitsHosts(t *state.VolumeTransfer) bool {
@@ -145,7 +140,7 @@ func (p *Planner) pickTarget(tx *state.Tx, t *state.VolumeTransfer,
 			msg.Join(" ", against[:min(len(against), maxReasons)]...)), nil
 	}
 	neighbors, err := tx.Volumes().NeighborHosts(t.Refs()[0])
-	fitting = preferring(fitting, func(h schedule.Host) bool { return !deletesEarlierCopy(tx, t, h.Node.ID) })
+	fitting = preferring(fitting, func(h schedule.Host) bool { return !t.AwaitsDeletion(tx, h.Node.ID) })
 	fitting = preferring(fitting, func(h schedule.Host) bool { return slices.Contains(neighbors, h.Node.ID) })
 	fitting = preferring(fitting, func(h schedule.Host) bool { return h.Node.ID != t.Avoid })
 	id, reason = schedule.Pick(wants[0], fitting)
