@@ -302,13 +302,9 @@ func TestRemovingAManager(t *testing.T) {
 	// One is dead: no other may go.
 	others[0].wait("one is down", func(s site.ClusterStatus) bool { return voters(s) == 2 })
 	var out site.NodeStatus
-	for end, led := time.Now().Add(soon), ""; led != l.id(); { // only the former leader has heard of the dead one
-		require.True(t, time.Now().Before(end), "the former leader leads again")
-		require.NoError(t, others[0].end())
-		others[0] = start(t, others[0].cfg)
-		led = others[0].wait("a leader", func(s site.ClusterStatus) bool { return s.Quorum && s.Leader != "" }).Leader
-	}
-	others[0].wait("it hears from the leader when the dead one was there", func(s site.ClusterStatus) bool {
+	require.NoError(t, others[0].end())
+	others[0] = start(t, others[0].cfg)
+	others[0].wait("it learns the last contact of the dead one, whoever leads", func(s site.ClusterStatus) bool {
 		return slices.ContainsFunc(s.Nodes, func(n site.NodeStatus) bool {
 			return n.Health == "down" && n.LastContact != nil
 		})

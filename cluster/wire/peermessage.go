@@ -52,7 +52,7 @@ type PeerStatus struct {
 	Settings map[string]uint32 `cbor:",omitempty"`
 	// Fixed are settings that the manager has by a flag or variable of its own, and would have by the state otherwise.
 	Fixed map[string]string `cbor:",omitempty"`
-	// Hosts are the Docker hosts, and the other managers, as the leader knows them, by node id.
+	// Hosts are the other managers and, if the sender leads, the Docker hosts, by node ID.
 	Hosts map[string]HostStatus `cbor:",omitempty"`
 	// TaskRuns are the last runs of the leader's periodic tasks, by name, that ended like the ones which the state has.
 	TaskRuns map[string]TaskRun `cbor:",omitempty"`

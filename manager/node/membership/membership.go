@@ -144,6 +144,18 @@ func (n *Controller) HostSeen(node string) (last dispatch.LastContact) {
 	return last
 }
 
+// managerSeen returns the latest time at which any other manager has heard from a manager, or the zero time.
+func (n *Controller) managerSeen(id string) (last time.Time) {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	for _, h := range n.heard {
+		if seen, ok := h.status.Hosts[id]; ok && h.at.Add(-seen.Unseen).After(last) {
+			last = h.at.Add(-seen.Unseen)
+		}
+	}
+	return last
+}
+
 // Status is what this manager tells the others.
 func (n *Controller) Status() *wire.PeerStatus {
 	s := n.node.Status()
@@ -168,7 +180,7 @@ func (n *Controller) Status() *wire.PeerStatus {
 		WarningMsgs:     warnings,
 		HostWarnings:    english,
 		HostWarningMsgs: hostWarnings,
-		Hosts:           n.seen(s.Leader),
+		Hosts:           n.seen(),
 		TaskRuns:        n.cfg.TaskRuns(),
 		Settings:        n.cfg.Settings(),
 		Fixed:           n.cfg.Fixed,
@@ -186,13 +198,10 @@ func (n *Controller) localHostWarnings() map[string][]msg.Text {
 	return warnings
 }
 
-// seen is how the leader sees the Docker hosts and the other managers, by node id; nothing where this manager doesn't
-// lead.
-func (n *Controller) seen(leader string) map[string]wire.HostStatus {
+// seen reports the other managers by node ID, and on the leader also the Docker hosts. Followers report managers too,
+// because a leader that has restarted may never have heard from one that is down.
+func (n *Controller) seen() map[string]wire.HostStatus {
 	all := n.cfg.Dispatcher.Hosts()
-	if leader != n.self {
-		return all
-	}
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	for id, h := range n.heard {

@@ -105,12 +105,12 @@ func (n *Controller) statusBy(node state.Node, leader heard) (site.NodeStatus, e
 	out := site.NodeStatus{ID: node.ID, Name: node.Name, Role: string(node.Role), Version: node.Version,
 		Health: string(node.Health), JoinedAt: node.JoinedAt}
 	if node.Role == state.ManagerNode {
-		return out, n.managerStatus(node, leader, &out)
+		return out, n.managerStatus(node, &out)
 	}
 	return out, n.agentStatus(node, leader, &out)
 }
 
-func (n *Controller) managerStatus(node state.Node, leader heard, out *site.NodeStatus) error {
+func (n *Controller) managerStatus(node state.Node, out *site.NodeStatus) error {
 	out.Address = node.Address
 	members, err := n.node.Members()
 	if err != nil {
@@ -141,8 +141,7 @@ func (n *Controller) managerStatus(node state.Node, leader heard, out *site.Node
 			out.Health, out.Warnings = unready, append([]msg.Text{msg.Stored(h.status.Unready, "")}, out.Warnings...)
 		}
 	}
-	if seen, ok := leader.status.Hosts[node.ID]; ok { // this manager may have been started since
-		at := leader.at.Add(-seen.Unseen)
+	if at := n.managerSeen(node.ID); !at.IsZero() { // this manager may have been started since
 		if out.LastContact == nil || at.After(*out.LastContact) {
 			out.LastContact = &at
 		}
