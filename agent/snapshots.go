@@ -46,14 +46,16 @@ func (a *Agent) watchRestic(ctx context.Context) {
 func (a *Agent) takeSnapshot(ctx context.Context, task *transfer.Task,
 	job transfer.TakeSnapshot) (result transfer.SnapshotResult, err error) {
 	h := engine.Helper{
-		Mode:      restic.BackupMode,
-		Args:      []string{job.Time.Format(time.RFC3339), job.Parent},
+		Mode: restic.BackupMode,
+		Args: []string{job.Time.Format(time.RFC3339), job.Parent, strconv.FormatBool(job.DetectChanges),
+			strconv.FormatBool(job.AllowIncomplete)},
 		Volumes:   []engine.HelperVolume{{Volume: job.Volume, Path: transfer.SnapshotPath}},
 		Evictable: true,
 		Report: func(raw helper.Report) error {
 			var r restic.Report
 			err := raw.Decode(&r)
-			result.Files, result.Bytes = r.Files, r.Bytes
+			result.Files, result.Bytes, result.Unchanged = r.Files, r.Bytes, r.Unchanged
+			result.Omitted, result.Omission = r.Omitted, r.Omission
 			task.Report(transfer.Progress{Done: r.Bytes, Total: r.TotalBytes})
 			return err
 		},

@@ -53,12 +53,17 @@ type volumeContent struct {
 }
 
 type snapshotRow struct {
-	ID, Short     string
-	Time          when
-	Size          msg.Text
-	Files         int64
-	Reason        msg.Text
-	Consistent    bool
+	ID, Short  string
+	Time       when
+	Size       msg.Text
+	Files      int64
+	Reason     msg.Text
+	Consistent bool
+	Damaged    bool
+	Incomplete bool
+	Omission   string
+	// KeptUntil is set for the snapshot before a sudden loss.
+	KeptUntil     msg.Text
 	OfDeleted     bool
 	RecoveryPoint bool
 	// Question confirms a restore.
@@ -213,6 +218,9 @@ func (ui *UI) snapshotRow(v *volumes.Volume, s *volumes.Snapshot) snapshotRow {
 		Files:      s.Files,
 		Reason:     snapshotReason(s.Reason),
 		Consistent: s.Consistent,
+		Damaged:    s.Damaged(),
+		Incomplete: s.Incomplete(),
+		Omission:   s.Omission,
 		OfDeleted:  s.OfDeleted && v.Status != client.VolumeDeleted,
 
 		RecoveryPoint: v.RecoveryPoint != nil && v.RecoveryPoint.ID == s.ID,
@@ -225,7 +233,26 @@ func (ui *UI) snapshotRow(v *volumes.Volume, s *volumes.Snapshot) snapshotRow {
 		row.Question = msg.New("Replace all files in %s with the snapshot of %s? Apps that use the volume are "+
 			"restarted. Kiosc first takes a snapshot of the current files.", v.Pattern(), taken)
 	}
+	if row.Question != "" {
+		row.Question = msg.Join(" ", row.Question, snapshotCondition(s))
+	}
+	if until := s.KeptUntil(); !until.IsZero() {
+		row.KeptUntil = msg.New("Most files were lost afterwards. Kept until %s.", msg.Moment(until))
+	}
 	return row
+}
+
+// snapshotCondition says what a restore of the snapshot can be expected to contain.
+func snapshotCondition(s *volumes.Snapshot) msg.Text {
+	text := msg.Text("The snapshot is consistent.")
+	if !s.Consistent {
+		text = "The snapshot is not consistent: files may have changed while it was taken, so a database in it may " +
+			"be corrupt."
+	}
+	if s.Incomplete() {
+		return msg.Join(" ", text, "It lacks files that could not be read.")
+	}
+	return text
 }
 
 func snapshotReason(reason state.SnapshotReason) msg.Text {
@@ -238,6 +265,8 @@ func snapshotReason(reason state.SnapshotReason) msg.Text {
 		return "Before deletion"
 	case state.SnapshotRestored:
 		return "After a restore or import"
+	case state.SnapshotRepair:
+		return "After damage in the content store"
 	case state.SnapshotSafety:
 		return "Safety copy of replaced files"
 	}
@@ -267,9 +296,10 @@ func snapshotAgeText(v *volumes.Volume) msg.Text {
 	}
 	age := time.Since(v.RecoveryPoint.Time).Truncate(time.Minute)
 	if age <= 0 {
-		return "Its recovery point is less than a minute old."
+		return msg.Join(" ", "Its recovery point is less than a minute old.", snapshotCondition(v.RecoveryPoint))
 	}
-	return msg.New("Its recovery point is %s old.", msg.Duration(age))
+	return msg.Join(" ", msg.New("Its recovery point is %s old.", msg.Duration(age)),
+		snapshotCondition(v.RecoveryPoint))
 }
 
 // appVolumes links to the volumes of an app. For a container, personal volumes are the actor's. outages explain those

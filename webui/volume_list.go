@@ -41,6 +41,7 @@ type volumeEntry struct {
 	Conflict       bool
 	SnapshotFailed bool
 	FilesKept      bool
+	Unprotected    bool
 	Transfer       *transferPart
 }
 
@@ -175,6 +176,7 @@ func (ui *UI) volumeEntry(v *volumes.Volume) volumeEntry {
 		Conflict:       len(v.Conflicts) > 0,
 		SnapshotFailed: v.SnapshotProblem != "" && !v.SnapshotsOff || v.FinalPending() && v.KeptProblem != "",
 		FilesKept:      len(v.Kept) > 0,
+		Unprotected:    v.Unprotected,
 		Transfer:       ui.transferPart(v.Transfer),
 	}
 	row.Status, row.Color = volumeStatus(v.Status)

@@ -27,15 +27,19 @@ import (
 
 // The helper modes. Both take the password in RESTIC_PASSWORD.
 const (
-	// BackupMode takes the time in RFC 3339 and the parent snapshot, which may be empty.
+	// BackupMode takes the time in RFC 3339, the optional parent snapshot, and the job's DetectChanges and
+	// AllowIncomplete as "true" or "false".
 	BackupMode = "snapshot"
 	// RestoreMode takes the snapshot and the size of its files.
 	RestoreMode = "restore-snapshot"
 )
 
-// Report is what the modes report. The last one of a backup has the totals.
+// Report is what the modes report. The last one of a backup has the fields of a transfer.SnapshotResult.
 type Report struct {
 	Files, Bytes, TotalBytes int64
+	Unchanged                bool
+	Omitted                  int
+	Omission                 string
 }
 
 const (

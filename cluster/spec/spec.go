@@ -119,6 +119,8 @@ type Spec struct {
 	AutoRestore bool `cbor:",omitempty"`
 	// SnapshotPause pauses the app while a snapshot of one of its volumes is taken.
 	SnapshotPause bool `cbor:",omitempty"`
+	// IgnoreSnapshotDefaults makes false binding for AutoRestore and SnapshotPause, which otherwise follow the site.
+	IgnoreSnapshotDefaults bool `cbor:",omitempty"`
 	// VolumeLimit applies to each volume, and LayerLimit to the writable layer, in bytes; 0 for the site's default.
 	VolumeLimit, LayerLimit int64 `cbor:",omitempty"`
 	// RegistryUser pulls the image instead of the project's registry login; empty for none.

@@ -176,6 +176,7 @@ var commandTable = []commandRow{
 	row[OperationRequested](280, 7, harmless),
 	row[OperationCancelRequested](281, 7, harmless),
 	row[OperationFinished](282, 7, harmless),
+	row[SnapshotsVerified](297, 7, harmless),
 	row[DeploymentDraftSaved](300, 7, harmless),
 }
 

@@ -92,9 +92,11 @@ func TestUpdateRestartsOnlyWhereTheAppNeedsIt(t *testing.T) {
 		"registry_password":    true,
 		"inactivity_minutes":   true, "max_lifetime": true, "labels": true, "forward_email": true,
 		"shinyproxy_headers": true, "bar": true, "auto_restore": true, "snapshot_pause": true, "suspend_after": true,
-		"volume_limit": true, "layer_limit": true, "detect": true}
+		"volume_limit": true, "layer_limit": true, "detect": true, "ignore_snapshot_defaults": true}
 	texts := map[string]string{"environment": `{"A": 1}`, "environment_secret_keys": "A", "keep_prefix": "true",
 		"read_only_root": "true", "auto_restore": "true", "snapshot_pause": "true", "suspend_after": "5m",
+		"ignore_snapshot_defaults": "true",
+
 		"constraints": "node.name == host1", "pull_policy": "always", "volumes": "data:/data", "max_lifetime": "8h",
 		"bundle_path": "/srv/app", "labels": "team=genomics", "data_mounts": "genomes:/genomes",
 		"memory_reservation": "16 MiB", "shared_memory": "16 MiB", "volume_limit": "1 GiB", "layer_limit": "1 GiB",

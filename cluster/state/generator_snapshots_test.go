@@ -24,6 +24,7 @@ func (g *generator) relateSnapshots(v any) {
 		}
 	case *Snapshot:
 		c.ID, c.ExpiredAt = fmt.Sprintf("%x", sha256.Sum256([]byte(g.newID()))), time.Time{}
+		c.DamagedAt = time.Time{}
 	case *SnapshotRepositoryCreated:
 		c.Volume = volume()
 	case *SnapshotTaken:
@@ -37,6 +38,9 @@ func (g *generator) relateSnapshots(v any) {
 		s := anyRecord[Snapshot](g, bucketSnapshots)
 		c.Volume, c.Repository = s.Volume, s.Repository
 		c.Expired, c.Removed = append(c.Expired, oneOf(g, s.ID, "")), append(c.Removed, oneOf(g, s.ID, "", ""))
+	case *SnapshotsVerified:
+		s := anyRecord[Snapshot](g, bucketSnapshots)
+		c.Volume, c.Repository, c.Unreadable = s.Volume, s.Repository, append(c.Unreadable, oneOf(g, s.ID, ""))
 	case *SnapshotsErased:
 		r := repository()
 		c.Volume, c.Repository = r.Volume, oneOf(g, "", r.ID)

@@ -24,8 +24,15 @@ func (vs *Volumes) announce(kind NoticeKind, v *VolumeInfo, node string, at time
 	}
 	text := volumeSentence(kind, v.label(), host.Name)
 	if kind == NoticeVolumeRestored && vs.tx.FeatureLevel() >= Level7 {
+		r, err := vs.tx.CurrentRepository(v.VolumeRef)
+		if err != nil {
+			return err
+		}
 		text = msg.New("The volume %s was unavailable and has been restored from its recovery point on the Docker "+
 			"host %s. Later changes are missing.", v.label(), host.Name)
+		if r.RecoveryPoint.ID != "" {
+			text = msg.Join(" ", text, r.shortcomings())
+		}
 	}
 	return vs.notify(kind, v, text, at)
 }

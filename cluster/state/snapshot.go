@@ -32,6 +32,8 @@ const (
 	SnapshotRestored SnapshotReason = "restored"
 	// SnapshotSafety holds files that are being discarded. It is never a recovery point. It needs Level7.
 	SnapshotSafety SnapshotReason = "safety"
+	// SnapshotRepair stores the files again after damage in the store. It needs Level7.
+	SnapshotRepair SnapshotReason = "repair"
 )
 
 // ShortSnapshotID is the length to which a snapshot's ID can be abbreviated, as in restic.
@@ -51,10 +53,26 @@ type Snapshot struct {
 	Epoch uint64
 	// Files and Bytes are the size of the content. Added is what the snapshot has added to the store.
 	Files, Bytes, Added int64 `cbor:",omitempty"`
-	// Consistent means that no app could write meanwhile, because all were stopped or paused.
+	// Consistent means that no app could write meanwhile, because all were stopped or paused, or that none did.
 	Consistent bool `cbor:",omitempty"`
 	// ExpiredAt is set once retention has dropped the snapshot. It is then kept only for backups that refer to it.
 	ExpiredAt time.Time `cbor:",omitzero"`
+	// Omitted counts the paths that could not be read. Omission names the first ones with their causes, so it is as
+	// private as the files, and the store's unencrypted receipts lack it.
+	Omitted  int    `cbor:",omitempty" json:",omitempty"`
+	Omission string `cbor:",omitempty" json:"-"`
+	// DamagedAt is when a verification has found the snapshot unreadable.
+	DamagedAt time.Time `cbor:",omitzero" json:"-"`
+	// LossAt is the time of the next snapshot, if that has lost most files.
+	LossAt time.Time `cbor:",omitzero" json:",omitzero"`
+}
+
+func (s *Snapshot) needs() FeatureLevel {
+	if s.Reason == SnapshotSafety || s.Reason == SnapshotRepair || s.Omitted != 0 || s.Omission != "" || s.Damaged() ||
+		!s.LossAt.IsZero() {
+		return Level7
+	}
+	return 0
 }
 
 func (s *Snapshot) key() []byte { return key(s.Repository, s.ID) }
@@ -94,8 +112,18 @@ type SnapshotRepository struct {
 	// Garbage means that snapshots were removed since PrunedAt.
 	Garbage  bool      `cbor:",omitempty"`
 	PrunedAt time.Time `cbor:",omitzero"`
-	// Damage is what the check before that prune has found.
-	Damage msg.Text `cbor:",omitempty"`
+	// Damage is what the last verification has found, and Repair what remains to be done about it.
+	Damage msg.Text   `cbor:",omitempty"`
+	Repair RepairStep `cbor:",omitempty"`
+	// SkippedPoint is the time of a damaged snapshot that would otherwise be the recovery point.
+	SkippedPoint time.Time `cbor:",omitzero"`
+}
+
+func (r *SnapshotRepository) needs() FeatureLevel {
+	if r.Substitute || r.Replaced != (Replacement{}) || r.Repair != "" || !r.SkippedPoint.IsZero() {
+		return Level7
+	}
+	return r.RecoveryPoint.needs()
 }
 
 func (r *SnapshotRepository) key() []byte { return key(r.Volume.Project, r.Volume.Name, r.ID) }

@@ -58,12 +58,10 @@ type SnapshotsAdopted struct {
 }
 
 func (c *SnapshotsAdopted) needs() FeatureLevel {
-	r := &c.Repository
-	if r.Substitute || r.Replaced != (Replacement{}) ||
-		slices.ContainsFunc(c.Snapshots, func(s Snapshot) bool { return s.Reason == SnapshotSafety }) {
+	if slices.ContainsFunc(c.Snapshots, func(s Snapshot) bool { return s.needs() > 0 }) {
 		return Level7
 	}
-	return 0
+	return c.Repository.needs()
 }
 
 func (c *SnapshotsAdopted) apply(tx *Tx) (any, error) {

@@ -156,12 +156,7 @@ type SnapshotTaken struct {
 	Stops uint64
 }
 
-func (c *SnapshotTaken) needs() FeatureLevel {
-	if c.Snapshot.Reason == SnapshotSafety {
-		return Level7
-	}
-	return 0
-}
+func (c *SnapshotTaken) needs() FeatureLevel { return c.Snapshot.needs() }
 
 func (c *SnapshotTaken) apply(tx *Tx) (any, error) {
 	s := c.Snapshot
@@ -169,7 +164,8 @@ func (c *SnapshotTaken) apply(tx *Tx) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	if !known || !snapshotID.MatchString(s.ID) || !s.ExpiredAt.IsZero() || tx.raw(bucketSnapshots, s.key()) != nil {
+	if !known || !snapshotID.MatchString(s.ID) || !s.ExpiredAt.IsZero() || s.Damaged() ||
+		tx.raw(bucketSnapshots, s.key()) != nil {
 		return nil, errInvalidSnapshot
 	}
 	source, err := tx.SnapshotSource(&r)
@@ -184,8 +180,11 @@ func (c *SnapshotTaken) apply(tx *Tx) (any, error) {
 		s.Reason = SnapshotSafety
 	}
 	if r.Failure = (SnapshotFailure{}); s.Reason != SnapshotSafety || tx.FeatureLevel() < Level7 {
-		r.RecoveryPoint, r.Changed, r.Substitute = s, r.Stops != c.Stops, false
-		err = r.endAwaitingSnapshot(tx)
+		err = errors.Join(r.noteLosses(tx, &s), r.endAwaitingSnapshot(tx))
+		r.RecoveryPoint, r.SkippedPoint, r.Changed, r.Substitute = s, time.Time{}, r.Stops != c.Stops, false
+		if r.Repair == RepairSnapshot {
+			r.Repair = RepairCheck
+		}
 	}
 	err = errors.Join(err, r.describeOwner(tx))
 	return nil, errors.Join(err, tx.put(bucketSnapshots, s.key(), s), r.save(tx))

@@ -15,16 +15,20 @@ type Replacement struct {
 	Snapshot string `cbor:",omitempty" json:",omitempty"`
 }
 
-// updateRecoveryPoint selects the recovery point again if its snapshot is gone, or if force is set. Otherwise it stays
-// the one that was recorded last, even if the clock has been set back.
+// updateRecoveryPoint selects the recovery point again if its snapshot is gone or damaged, or if force is set.
+// Otherwise it stays the one that was recorded last, even if the clock has been set back.
 func (r *SnapshotRepository) updateRecoveryPoint(tx *Tx, force bool) error {
 	if tx.FeatureLevel() < Level7 {
 		return r.updateLatestAtLevel6(tx, force)
 	}
-	if point := &r.RecoveryPoint; point.ID != "" && !force {
-		s, known, err := get[Snapshot](tx, bucketSnapshots, point.key())
-		if err != nil || known && s.ExpiredAt.IsZero() {
+	if point := &r.RecoveryPoint; point.ID != "" {
+		switch s, known, err := get[Snapshot](tx, bucketSnapshots, point.key()); {
+		case err != nil:
 			return err
+		case s.Damaged() && s.Time.After(r.SkippedPoint):
+			r.SkippedPoint = s.Time
+		case known && s.ExpiredAt.IsZero() && !s.Damaged() && !force:
+			return nil
 		}
 	}
 	list, err := tx.SnapshotsIn(r.ID)
@@ -33,12 +37,15 @@ func (r *SnapshotRepository) updateRecoveryPoint(tx *Tx, force bool) error {
 	}
 	r.Changed = true
 	if i := slices.IndexFunc(list, func(s Snapshot) bool {
-		return s.Reason != SnapshotSafety && !s.Time.Before(r.Replaced.At)
+		return s.Reason != SnapshotSafety && !s.Damaged() && !s.Time.Before(r.Replaced.At)
 	}); i >= 0 {
 		r.RecoveryPoint = list[i]
-		return nil
+	} else if r.RecoveryPoint, _, err = tx.FindSnapshot(r.Volume, r.Replaced.Snapshot); r.RecoveryPoint.Damaged() {
+		r.RecoveryPoint = Snapshot{}
 	}
-	r.RecoveryPoint, _, err = tx.FindSnapshot(r.Volume, r.Replaced.Snapshot)
+	if !r.RecoveryPoint.Time.Before(r.SkippedPoint) {
+		r.SkippedPoint = time.Time{}
+	}
 	return err
 }
 
@@ -93,6 +100,9 @@ func (t *VolumeTransfer) moveRecoveryPoint(tx *Tx, at time.Time) error {
 		return err
 	}
 	r.RecoveryPoint, r.Replaced, r.Changed, r.Substitute = restored, Replacement{at, restored.ID}, true, false
+	if r.SkippedPoint = (time.Time{}); restored.Damaged() { // found since it was read
+		r.RecoveryPoint, r.SkippedPoint = Snapshot{}, restored.Time
+	}
 	return errors.Join(v.save(tx), r.save(tx))
 }
 

@@ -43,6 +43,9 @@ var full = map[string]string{
 	"end_at_logout": "true", "parameters": "k=number 1 10\ntable=file", "entrypoint": "sh -c", "init": "true",
 	"suspend_after": "5m",
 	"auto_restore":  "true", "snapshot_pause": "true", "volume_limit": "10 GiB", "layer_limit": "2 GiB",
+
+	"ignore_snapshot_defaults": "true",
+
 	"registry_user": "robot", "registry_password": "<masked>",
 }
 

@@ -59,7 +59,8 @@ func (c *VersionPublished) Container() Container {
 			v.PersonalVolumes = append(slices.Clip(v.PersonalVolumes), mount)
 		}
 	}
-	s.Volumes, s.AutoRestore, s.SnapshotPause, s.VolumeLimit, s.Constraints = nil, false, false, 0, nil
+	s.Volumes, s.VolumeLimit, s.Constraints = nil, 0, nil
+	s.AutoRestore, s.SnapshotPause, s.IgnoreSnapshotDefaults = false, false, false
 	for _, text := range c.Spec.Constraints {
 		if one, _ := spec.ParseConstraint(text); one.Equal && (one.Key == "id" || one.Key == "name") {
 			v.HostConstraints = append(slices.Clip(v.HostConstraints), text)

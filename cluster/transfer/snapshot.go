@@ -27,6 +27,10 @@ type TakeSnapshot struct {
 	Time time.Time
 	// Pause, if set, pauses the Docker containers that mount the volume, for this long at most.
 	Pause time.Duration `cbor:",omitempty"`
+	// DetectChanges asks for SnapshotResult.Unchanged.
+	DetectChanges bool `cbor:",omitempty"`
+	// AllowIncomplete keeps a snapshot that lacks unreadable paths. The job fails otherwise.
+	AllowIncomplete bool `cbor:",omitempty"`
 }
 
 // SnapshotResult describes the content of a snapshot.
@@ -34,6 +38,11 @@ type SnapshotResult struct {
 	Files, Bytes int64
 	// Paused means that no app ran during the snapshot.
 	Paused bool `cbor:",omitempty"`
+	// Unchanged means that no file changed during the snapshot.
+	Unchanged bool `cbor:",omitempty"`
+	// Omitted counts the paths that could not be read. Omission names the first ones, with the causes.
+	Omitted  int    `cbor:",omitempty"`
+	Omission string `cbor:",omitempty"`
 }
 
 // RestoreSnapshot creates a staging volume from a snapshot. Its data stream is a RepositorySession. The result is

@@ -280,6 +280,7 @@ func asVolume(v *volumes.Volume) client.Volume {
 		RecoveryPoint:    asSnapshot(v.RecoveryPoint),
 		LatestSnapshot:   asSnapshot(v.RecoveryPoint),
 		RecoveryWarning:  v.RecoveryWarning.String(),
+		Unprotected:      v.Unprotected,
 		AwaitsSnapshot:   v.AwaitsSnapshot,
 		FinalSnapshot:    v.FinalSnapshot,
 		Kept:             v.Kept,
@@ -324,6 +325,10 @@ func asSnapshot(s *volumes.Snapshot) *client.VolumeSnapshot {
 		Size:       s.Bytes,
 		Consistent: s.Consistent,
 		OfDeleted:  s.OfDeleted,
+		Damaged:    s.Damaged(),
+		Omitted:    s.Omitted,
+		Omission:   s.Omission,
+		KeptUntil:  timeOrNull(s.KeptUntil()),
 	}
 }
 

@@ -145,7 +145,21 @@ func recoveryPoint(s *client.VolumeSnapshot) string {
 	if s == nil {
 		return "none"
 	}
-	return short(s.ID) + ", taken " + snapshotAge(s)
+	return short(s.ID) + ", taken " + snapshotAge(s) + ", " + snapshotCondition(s)
+}
+
+func snapshotCondition(s *client.VolumeSnapshot) string {
+	switch {
+	case s.Damaged:
+		return "damaged"
+	case s.Omitted > 0 && !s.Consistent:
+		return "incomplete and not consistent"
+	case s.Omitted > 0:
+		return "consistent, but incomplete"
+	case !s.Consistent:
+		return "not consistent"
+	}
+	return "consistent"
 }
 
 func volumeStatus(v client.Volume) string {
@@ -167,6 +181,11 @@ func volumeStatus(v client.Volume) string {
 	}
 	if t := v.Transfer; t != nil && t.Outcome == client.OutcomePending {
 		status += ", " + t.Kind + " in progress"
+	}
+	if v.Unprotected {
+		status += ", unprotected"
+	} else if point := v.LatestSnapshot; point != nil && (!point.Consistent || point.Omitted > 0) {
+		status += ", recovery point " + snapshotCondition(point)
 	}
 	if len(v.Conflicts) > 0 {
 		status += ", has a conflict"
@@ -203,6 +222,9 @@ func showVolume(w io.Writer, v client.Volume) error {
 			rows = append(rows, []string{"Warning", warning})
 		}
 	}
+	if point := v.LatestSnapshot; point != nil && point.Omission != "" {
+		rows = append(rows, []string{"Unreadable", point.Omission})
+	}
 	if t := v.Transfer; t != nil {
 		rows = append(rows, []string{"Last " + t.Kind, transferProgress(*t)})
 	}
@@ -222,6 +244,15 @@ func listSnapshots(w io.Writer, all ...client.VolumeSnapshot) error {
 		if s.OfDeleted {
 			s.Reason += " (deleted volume)"
 		}
+		if s.Damaged {
+			s.Reason += " (damaged)"
+		}
+		if s.Omitted > 0 {
+			s.Reason += " (incomplete)"
+		}
+		if s.KeptUntil != nil {
+			s.Reason += " (before a sudden loss, kept until " + clock(*s.KeptUntil) + ")"
+		}
 		rows = append(rows, []string{short(s.ID), clock(s.Time), fmt.Sprint(s.Files), human.Bytes(s.Size),
 			yes(s.Consistent), s.Reason})
 	}
@@ -233,12 +264,16 @@ func newVolumeSnapshot() *cobra.Command {
 	cmd := volumeCommand(&cobra.Command{
 		Use:   "snapshot PROJECT VOLUME",
 		Short: "Take a snapshot of a volume",
-		Long: "Takes a snapshot and waits for it. Apps keep running, unless you use --pause or their container is " +
-			"set to pause for snapshots.",
+		Long: "Takes a snapshot and waits for it. By default, the volume's apps are paused briefly if files change\n" +
+			"meanwhile. With --pause, they are always paused.",
 		Example: "  kiosc volume snapshot Mice course --pause",
 		Args:    cobra.ExactArgs(2),
 	}, func(cmd *cobra.Command, c *connection, v volumeRef, _ []string) error {
 		return output(cmd, c, func(w io.Writer, s client.VolumeSnapshot) error {
+			if s.Omitted > 0 {
+				fmt.Fprintf(cmd.ErrOrStderr(), "Warning: the snapshot is incomplete. Paths that could not be read: %d. %s\n",
+					s.Omitted, plain(s.Omission))
+			}
 			return listSnapshots(w, s)
 		})(c.SnapshotVolume(cmd.Context(), v.project, v.name, in))
 	})

@@ -154,8 +154,8 @@ func (c *connection) confirmRestore(ctx context.Context, ref volumeRef, snapshot
 	if chosen == nil || !strings.HasPrefix(chosen.ID, snapshot) {
 		return errors.New("snapshot not found; see \"kiosc volume show\"")
 	}
-	return fmt.Errorf("this would replace the files in %s with the snapshot of %s (%s); add --force to continue",
-		plain(v.Name), clock(chosen.Time), snapshotAge(chosen))
+	return fmt.Errorf("this would replace the files in %s with the snapshot of %s (%s, %s); add --force to continue",
+		plain(v.Name), clock(chosen.Time), snapshotAge(chosen), snapshotCondition(chosen))
 }
 
 func newVolumeImport() *cobra.Command {

@@ -44,6 +44,7 @@ type Spec struct {
 	Init              bool              `json:"init"`
 	AutoRestore       bool              `json:"auto_restore"`
 	SnapshotPause     bool              `json:"snapshot_pause"`
+	IgnoreDefaults    bool              `json:"ignore_snapshot_defaults"`
 	VolumeLimit       int64             `json:"volume_limit"` // bytes
 	LayerLimit        int64             `json:"layer_limit"`  // bytes
 	RegistryUser      *string           `json:"registry_user"`
@@ -103,6 +104,7 @@ type SpecInput struct {
 	Init              Optional[bool]              `json:"init,omitzero"`
 	AutoRestore       Optional[bool]              `json:"auto_restore,omitzero"`
 	SnapshotPause     Optional[bool]              `json:"snapshot_pause,omitzero"`
+	IgnoreDefaults    Optional[bool]              `json:"ignore_snapshot_defaults,omitzero"`
 	VolumeLimit       Optional[int64]             `json:"volume_limit,omitzero"`
 	LayerLimit        Optional[int64]             `json:"layer_limit,omitzero"`
 	RegistryUser      Optional[string]            `json:"registry_user,omitzero"`

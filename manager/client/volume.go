@@ -40,6 +40,8 @@ type Volume struct {
 	LatestSnapshot *VolumeSnapshot `json:"latest_snapshot"`
 	// RecoveryWarning says why the recovery point does not stand for the current files.
 	RecoveryWarning string `json:"recovery_warning,omitempty"`
+	// Unprotected means that damage in the content store affects, or may affect, the newest recovery point.
+	Unprotected bool `json:"unprotected,omitempty"`
 	// AwaitsSnapshot means that restored or imported files are about to get their first snapshot.
 	AwaitsSnapshot bool `json:"awaits_snapshot,omitempty"`
 	// FinalSnapshot means that deleting the volume would take a snapshot first.
@@ -66,12 +68,20 @@ type Volume struct {
 type VolumeSnapshot struct {
 	ID         string    `json:"id"` // methods also accept its first eight characters
 	Time       time.Time `json:"time"`
-	Reason     string    `json:"reason"` // scheduled, stopped, manual, restored, safety or final
+	Reason     string    `json:"reason"` // scheduled, stopped, manual, restored, repair, safety or final
 	Files      int64     `json:"files"`
 	Size       int64     `json:"size_bytes"`
-	Consistent bool      `json:"consistent"` // the apps were stopped or paused
+	Consistent bool      `json:"consistent"` // no file changed meanwhile
 	// OfDeleted marks a snapshot of an earlier volume with this name.
 	OfDeleted bool `json:"of_deleted_volume"`
+	// Damaged means that a verification could not read the snapshot.
+	Damaged bool `json:"damaged,omitempty"`
+	// Omitted counts the paths that an incomplete snapshot lacks. Omission names the first ones with the causes, if
+	// the caller may read the volume.
+	Omitted  int    `json:"omitted_paths,omitempty"`
+	Omission string `json:"omission,omitempty"`
+	// KeptUntil is set if the volume lost most of its files after this snapshot.
+	KeptUntil *time.Time `json:"kept_until,omitempty"`
 }
 
 // VolumeConflict is a copy of a volume on another Docker host, which no app uses.

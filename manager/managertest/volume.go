@@ -190,6 +190,9 @@ func (*VolumeHosts) Off() error { return nil }
 // OffOn implements volumes.Snapshots.
 func (*VolumeHosts) OffOn(string) error { return nil }
 
+// AutoRestore reports the site's default.
+func (*VolumeHosts) AutoRestore() bool { return false }
+
 // KeepDeleted implements volumes.Snapshots.
 func (*VolumeHosts) KeepDeleted() time.Duration { return KeepDeleted }
 

@@ -513,6 +513,12 @@ func (v *Values) table() []Section {
 				span(&m.Snapshots.Interval, snapshots.Defaults.Interval, time.Minute, forever).
 					titled("Snapshot interval"),
 				"Time between scheduled snapshots of a volume that is in use."},
+			{"KIOSC_SNAPSHOT_PAUSE", "snapshot-pause", Site,
+				truth(&m.Snapshots.Pause, snapshots.Defaults.Pause).titled("Consistent snapshots"),
+				"Pause an app briefly if its files change during a snapshot. Containers can override this default."},
+			{"KIOSC_AUTO_RESTORE", "auto-restore", Site,
+				truth(&m.Snapshots.AutoRestore, snapshots.Defaults.AutoRestore).titled("Automatic restore"),
+				"Restore volumes on another Docker host if theirs is down. Containers can override this default."},
 			{"KIOSC_SNAPSHOT_KEEP_LAST", "snapshot-keep-last", Site,
 				number(&m.Snapshots.KeepLast, snapshots.Defaults.KeepLast, 1, 1000).titled("Recent snapshots"),
 				"Number of recent snapshots to keep, counted separately for automatic and manual ones."},

@@ -8,6 +8,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"kiosc/cluster/msg"
+	"kiosc/cluster/spec"
 	"kiosc/cluster/state"
 	"kiosc/cluster/transfer"
 	"kiosc/cluster/wire"
@@ -19,23 +20,33 @@ import (
 // storeDown keeps restores in the queue, where a test can see them.
 type storeDown struct{ volumetransfer.Snapshots }
 
-func (storeDown) Off() error         { return transfer.ErrNoRestic }
+func (storeDown) Off() error        { return transfer.ErrNoRestic }
+func (storeDown) AutoRestore() bool { return true }
+
 func (storeDown) OffOn(string) error { return transfer.ErrNoRestic }
 
-// withSnapshot returns a host with the stopped container c1, whose volume has one snapshot.
-func (f *fixture) withSnapshot(reason state.SnapshotReason) (*memory.Host, state.Snapshot) {
+func (f *fixture) useStore() {
 	f.m1.stop()
 	f.m1 = f.manager("m2", func(cfg *dispatch.Config) { cfg.Snapshots = storeDown{} })
 	f.m1.lead()
+}
+
+// withSnapshot returns a host with the stopped container c1, whose volume has one snapshot.
+func (f *fixture) withSnapshot(reason state.SnapshotReason) (*memory.Host, state.Snapshot) {
+	f.useStore()
 	d1 := f.volumeHost("d1")
 	f.connect(d1)
 	f.made("c1", mounting("data"))
 	f.actAndWait("c1", state.Start, state.Stop)
+	return d1, f.snapshot(reason)
+}
+
+func (f *fixture) snapshot(reason state.SnapshotReason) state.Snapshot {
 	s := state.Snapshot{ID: strings.Repeat("a", 64), Volume: state.VolumeRef(dataVolume), Node: "d1", Epoch: 1,
 		Repository: "11111111-2222-4333-8444-555555555555", Reason: reason, Time: time.Now()}
 	f.Do(&state.SnapshotRepositoryCreated{ID: s.Repository, Volume: s.Volume})
 	f.Do(&state.SnapshotTaken{Snapshot: s})
-	return d1, s
+	return s
 }
 
 func (f *fixture) restoring() (snapshot string) {
@@ -57,6 +68,28 @@ func TestStart_RestoresAMissingVolume(t *testing.T) {
 		require.Equal(t, s.ID, f.restoring())
 		f.requireNotified(state.NoticeVolumeLost)
 	})
+}
+
+func TestFailover_FollowsTheSiteDefaultUnlessTheContainerIgnoresIt(t *testing.T) {
+	for name, ignore := range map[string]bool{"default": false, "ignored": true} {
+		t.Run(name, func(t *testing.T) {
+			run(t, func(t *testing.T, f *fixture) {
+				f.useStore()
+				d1 := f.volumeHost("d1")
+				session := f.connect(d1)
+				f.made("c1", func(s *spec.Spec) {
+					mounting("data")(s)
+					s.IgnoreSnapshotDefaults = ignore
+				})
+				f.actAndWait("c1", state.Start)
+				s := f.snapshot(state.SnapshotManual)
+				session.Lose()
+				f.connect(f.volumeHost("d2"))
+				memory.Pass(3 * memory.Grace)
+				require.Equal(t, !ignore, f.restoring() == s.ID)
+			})
+		})
+	}
 }
 
 func TestStart_NeverRestoresASafetySnapshot(t *testing.T) {

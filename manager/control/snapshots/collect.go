@@ -44,6 +44,9 @@ func (l *leadership) collectIn(ctx context.Context, repo *repository) error {
 	began := time.Now()
 	strays, err := l.reconcile(ctx, repo)
 	if err == nil {
+		err = l.repairIfDamaged(ctx, repo)
+	}
+	if err == nil {
 		err = l.expire(ctx, repo)
 	}
 	if err != nil {
@@ -64,7 +67,7 @@ func (l *leadership) collectIn(ctx context.Context, repo *repository) error {
 	c := state.SnapshotsMaintained{Volume: r.Volume, Repository: r.ID, Removed: strays, At: began.UTC()}
 	var freed int64
 	stored = slices.DeleteFunc(stored, func(s state.Snapshot) bool {
-		if s.ExpiredAt.IsZero() || keep.InBackup(s.Time, s.ExpiredAt) {
+		if s.ExpiredAt.IsZero() || keep.InBackup(s.Time, s.ExpiredAt) && !s.Damaged() {
 			return false
 		}
 		c.Removed, freed = append(c.Removed, s.ID), freed+s.Added
@@ -95,6 +98,9 @@ func (l *leadership) collectIn(ctx context.Context, repo *repository) error {
 			return err
 		}
 	}
+	if len(c.Removed) == 0 && r.Damage != "" && l.cfg.Operations.Recorded() { // it has just been verified
+		return l.describe(ctx, repo)
+	}
 	urgent := freed > r.RecoveryPoint.Bytes/4 || r.Failure.Count > 0 || r.Damage != ""
 	if (r.Garbage || len(c.Removed) > 0) && (urgent || began.Sub(r.PrunedAt) >= pruneEvery) {
 		err = l.prune(ctx, repo)
@@ -122,71 +128,22 @@ func (l *leadership) prune(ctx context.Context, repo *repository) error {
 		return err
 	}
 	c := state.SnapshotsMaintained{Volume: repo.volume, Repository: repo.id, Pruned: true, At: time.Now().UTC()}
-	err := repo.restic(ctx, readOnly, "check", "--read-data")
-	if errors.As(err, new(*repositoryError)) {
-		// Without the entries of lost packs, the next snapshot uploads their content again.
-		if err = repo.restic(ctx, fullAccess, "rebuild-index"); errors.As(err, new(*repositoryError)) {
-			err = repo.restic(ctx, fullAccess, "repair", "index") // its name since restic 0.16
-		}
-		if err == nil {
-			err = repo.restic(ctx, readOnly, "check", "--read-data")
-		}
-	}
-	if errors.As(err, new(*repositoryError)) {
+	err := l.check(ctx, repo, true)
+	switch {
+	case isDamage(err) && l.cfg.Operations.Recorded():
+		return l.repair(ctx, repo, err)
+	case isDamage(err):
 		c.Damage, err = msg.OfError(userError(err)), nil
-	} else if err == nil {
+	case err == nil:
 		if err = repo.restic(ctx, fullAccess, "prune"); fault.CodeOf(err) == fault.NoRoom {
 			err = repo.restic(ctx, fullAccess, "prune", "--max-repack-size", "0")
+		}
+		if err == nil {
+			err = repo.removeSetAside(ctx)
 		}
 	}
 	if err == nil {
 		_, err = l.cfg.Node.Propose(ctx, &c)
 	}
 	return err
-}
-
-// Verify checks the repositories, and reads all of their data if full is set.
-func (c *Controller) Verify(ctx context.Context, _ blob.Store, full bool, report func(msg.Text)) error {
-	l, err := c.awaitLeadership(ctx)
-	if err != nil {
-		return err
-	}
-	var all []state.SnapshotRepository
-	if err := c.store.View(func(tx *state.Tx) (err error) {
-		all, err = tx.SnapshotRepositories()
-		return err
-	}); err != nil {
-		return err
-	}
-	for _, r := range all {
-		err := l.maintain(ctx, &r, func(ctx context.Context, repo *repository) error {
-			return l.check(ctx, repo, full)
-		})
-		if errors.As(err, new(*repositoryError)) {
-			report(msg.New("The snapshots of the volume %s are damaged. %s", r.Label(), msg.OfError(userError(err))))
-		} else if err != nil {
-			return userError(err)
-		}
-	}
-	return nil
-}
-
-func (l *leadership) check(ctx context.Context, repo *repository, full bool) error {
-	_, recorded, err := l.recordOf(repo)
-	if err != nil || len(recorded) == 0 {
-		return err
-	}
-	files, err := repo.ids(ctx, snapshotFiles)
-	if err != nil {
-		return err
-	}
-	for _, s := range recorded {
-		if !files[s.ID] && s.ExpiredAt.IsZero() {
-			return errMissing(repo.key(snapshotFiles, s.ID))
-		}
-	}
-	if full {
-		return repo.restic(ctx, readOnly, "check", "--read-data")
-	}
-	return repo.restic(ctx, readOnly, "check")
 }

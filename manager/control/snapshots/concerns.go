@@ -13,7 +13,7 @@ const (
 	volumesPage = "/kioscadmin/overview/volumes"
 )
 
-// Concerns reports failing snapshots and damaged repositories to administrators, each with the most recent case.
+// Concerns reports failing snapshots and damaged repositories to administrators, each with one case.
 func (c *Controller) Concerns() (list []site.Concern, err error) {
 	var failing, damaged, kept int
 	var failure, damage, deletion state.SnapshotRepository
@@ -28,7 +28,7 @@ func (c *Controller) Concerns() (list []site.Concern, err error) {
 				continue
 			}
 			if r.Damage != "" {
-				if damaged++; r.PrunedAt.After(damage.PrunedAt) {
+				if damaged++; damaged == 1 || r.Unprotected() {
 					damage = r
 				}
 			}
@@ -51,9 +51,9 @@ func (c *Controller) Concerns() (list []site.Concern, err error) {
 		list = append(list, site.Concern{Key: "snapshots failing", Text: text, Page: nodesPage})
 	}
 	if damaged > 0 {
-		text := msg.New("Volumes with damaged snapshots: %d. The last one was %s. %s", damaged, damage.Label(),
+		text := msg.New("Volumes with damaged snapshots: %d. One of them is %s. %s", damaged, damage.Label(),
 			damage.Damage)
-		list = append(list, site.Concern{Key: "snapshots damaged", Text: text, Page: nodesPage})
+		list = append(list, site.Concern{Key: "snapshots damaged", Text: text, Page: volumesPage})
 	}
 	return list, err
 }

@@ -28,6 +28,8 @@ type Settings struct {
 	KeepLast, KeepHourly, KeepDaily, KeepWeekly int
 	// KeepDeleted is how long a deleted volume can be recovered.
 	KeepDeleted time.Duration
+	// Pause and AutoRestore apply to the containers that do not ignore the site's defaults.
+	Pause, AutoRestore bool
 }
 
 // Defaults are the default settings.
@@ -38,6 +40,7 @@ var Defaults = Settings{
 	KeepDaily:   7,
 	KeepWeekly:  4,
 	KeepDeleted: 30 * 24 * time.Hour,
+	Pause:       true,
 }
 
 // Hosts runs jobs on Docker hosts; *agents.Hub is one.
@@ -134,6 +137,9 @@ func (c *Controller) OffOn(node string) error {
 
 // KeepDeleted returns how long a deleted volume stays recoverable.
 func (c *Controller) KeepDeleted() time.Duration { return c.settings().KeepDeleted }
+
+// AutoRestore reports whether the site's default is to restore volumes whose Docker host is down.
+func (c *Controller) AutoRestore() bool { return c.settings().AutoRestore }
 
 // Warnings are this manager's, for administrators. The content store reports its own.
 func (c *Controller) Warnings() []msg.Text {

@@ -11,6 +11,9 @@
 //   - Only the leader changes a repository, for one purpose at a time, and confirms its leadership before each
 //     deletion. restic's locks therefore live in memory, and none can become stale. Other managers only restore.
 //   - A snapshot with a receipt and without a record is adopted, never deleted.
+//   - A snapshot that is missing or unreadable is marked and reported, and is never the recovery point. After damage is
+//     found, no snapshot is taken until the index is repaired.
+//   - Safety and final snapshots are complete.
 //   - Only a final snapshot, an erasure or a user releases the files of a deleted volume. A failure or a cancellation
 //     never does.
 package snapshots

@@ -78,7 +78,7 @@ func (l *leadership) startFinalSnapshots(next time.Time) (time.Time, error) {
 		u, unreadable := l.usageOf(&state.SnapshotRepository{ID: d.Repository, Volume: d.Volume})
 		switch due := l.finalDue(&u.record); {
 		case errors.Is(unreadable, errErased) || l.KeepDeleted() == 0 ||
-			unreadable == nil && unchanged(&u.record, u.source):
+			unreadable == nil && u.saved():
 			err = errors.Join(err, l.releaseDeletion(d))
 		case unreadable != nil:
 			err = errors.Join(err, unreadable)
@@ -94,6 +94,11 @@ func (l *leadership) startFinalSnapshots(next time.Time) (time.Time, error) {
 		}
 	}
 	return next, err
+}
+
+// saved reports whether the recovery point has all files of a deleted volume.
+func (u *usage) saved() bool {
+	return unchanged(&u.record, u.source) && !u.record.RecoveryPoint.Incomplete() && !u.record.Unprotected()
 }
 
 // finalDue returns the earliest time for the next attempt.
@@ -123,7 +128,7 @@ func (l *leadership) isDown(node string) (down bool) {
 func (l *leadership) takeFinal(ctx context.Context, d state.VolumeDeletion, failures int) {
 	r := state.SnapshotRepository{ID: d.Repository, Volume: d.Volume}
 	before, err := l.usageOf(&r)
-	if err != nil || before.record.Failure.Count != failures || unchanged(&before.record, before.source) {
+	if err != nil || before.record.Failure.Count != failures || before.saved() {
 		return
 	}
 	_, _ = l.cfg.Content.Await(ctx) // OffOn reports the error

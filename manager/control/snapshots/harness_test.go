@@ -48,7 +48,9 @@ type fixture struct {
 	warnings    atomic.Pointer[[]msg.Text]
 	// host runs a job with the URL of its repository.
 	host atomic.Pointer[func(ctx context.Context, url string, job transfer.Job) error]
-	jobs atomic.Int32
+	// result is what the host says about each snapshot.
+	result atomic.Pointer[transfer.SnapshotResult]
+	jobs   atomic.Int32
 	// resign ends the leadership and waits for that.
 	resign func()
 }
@@ -67,6 +69,7 @@ func (f *fixture) start() {
 	f.warnings.Store(new([]msg.Text))
 	f.capable.Store(new(map[string]bool))
 	f.behave(uploadJunk)
+	f.result.Store(&transfer.SnapshotResult{Files: 1, Bytes: 100, Unchanged: true})
 	f.content = contentstore.New(contentstore.Config{
 		Node:      f.Node.Node,
 		Keys:      pki.NewKeyring(pki.Keys{make(pki.Key, 32)}),
@@ -153,8 +156,7 @@ func (f *fixture) Run(ctx context.Context, _ string, call transfer.Call) error {
 				}
 			}
 		}()
-		return transfer.SnapshotResult{Files: 1, Bytes: 100},
-			(*f.host.Load())(ctx, "http://"+listener.Addr().String()+"/", call.Job)
+		return *f.result.Load(), (*f.host.Load())(ctx, "http://"+listener.Addr().String()+"/", call.Job)
 	}
 	h := make(transfer.Handlers)
 	transfer.Handle(h, func(ctx context.Context, t *transfer.Task, _ transfer.TakeSnapshot) (any, error) {

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"kiosc/cluster/blob"
+	"kiosc/cluster/msg"
 	"kiosc/cluster/state"
 )
 
@@ -150,8 +151,10 @@ func (l *leadership) adoptAll(ctx context.Context) error {
 		return err
 	}
 	reconcile := func(ctx context.Context, repo *repository) error {
-		_, err := l.reconcile(ctx, repo)
-		return err
+		if _, err := l.reconcile(ctx, repo); err != nil {
+			return err
+		}
+		return l.dropVanished(ctx, repo)
 	}
 	// Replacements come last, because a restored snapshot can belong to another repository.
 	for _, step := range []func(context.Context, *repository) error{reconcile, l.adoptReplacement} {
@@ -223,8 +226,7 @@ func (l *leadership) maintain(ctx context.Context, r *state.SnapshotRepository,
 	}
 }
 
-// reconcile adopts the snapshots that only the store knows, and drops the records of those that were removed after a
-// restored backup was written. It returns the snapshot files that no manager has accepted.
+// reconcile adopts the snapshots that only the store knows. It returns the snapshot files that no manager has accepted.
 func (l *leadership) reconcile(ctx context.Context, repo *repository) (strays []string, err error) {
 	record, recorded, err := l.recordOf(repo)
 	if err != nil || record.Erased {
@@ -238,11 +240,8 @@ func (l *leadership) reconcile(ctx context.Context, repo *repository) (strays []
 	if err != nil {
 		return nil, err
 	}
-	gone := state.SnapshotsMaintained{Volume: repo.volume, Repository: repo.id}
 	for _, s := range recorded {
-		if !receipts[s.ID] && !files[s.ID] {
-			gone.Removed = append(gone.Removed, s.ID)
-		} else if !receipts[s.ID] && repo.putReceipt(ctx, s) != nil {
+		if !receipts[s.ID] && files[s.ID] && repo.putReceipt(ctx, s) != nil {
 			l.cfg.Logger.Warn("the receipt of a snapshot cannot be written", "volume", repo.volume.Name)
 		}
 		delete(files, s.ID)
@@ -259,13 +258,43 @@ func (l *leadership) reconcile(ctx context.Context, repo *repository) (strays []
 			strays = append(strays, id)
 		}
 	}
-	if err := l.adopt(ctx, repo, found); err != nil || len(gone.Removed) == 0 {
-		return strays, err
+	return strays, l.adopt(ctx, repo, found)
+}
+
+// dropVanished drops the records of the snapshots that the store lacks after a restore or a reset. Retention explains
+// those that are older than a remaining one. The others are reported first.
+func (l *leadership) dropVanished(ctx context.Context, repo *repository) error {
+	_, recorded, err := l.recordOf(repo)
+	if err != nil {
+		return err
 	}
-	l.cfg.Logger.Info("snapshots are no longer in the content store", "volume", repo.volume.Name,
+	files, err := repo.ids(ctx, snapshotFiles)
+	if err != nil {
+		return err
+	}
+	gone := state.SnapshotsMaintained{Volume: repo.volume, Repository: repo.id}
+	lost := state.SnapshotsVerified{Volume: repo.volume, Repository: repo.id, Partial: true, At: time.Now().UTC()}
+	superseded := false
+	for _, s := range recorded {
+		if files[s.ID] {
+			superseded = superseded || s.Reason != state.SnapshotSafety
+			continue
+		}
+		if gone.Removed = append(gone.Removed, s.ID); !superseded && s.ExpiredAt.IsZero() {
+			lost.Unreadable = append(lost.Unreadable, s.ID)
+			lost.Damage = msg.OfError(userError(errMissing(repo.key(snapshotFiles, s.ID))))
+		}
+	}
+	if len(lost.Unreadable) > 0 && l.cfg.Operations.Recorded() {
+		_, err = l.cfg.Node.Propose(ctx, &lost)
+	}
+	if err != nil || len(gone.Removed) == 0 {
+		return err
+	}
+	l.cfg.Logger.Warn("snapshots are no longer in the content store", "volume", repo.volume.Name,
 		"snapshots", len(gone.Removed))
 	_, err = l.cfg.Node.Propose(ctx, &gone)
-	return strays, err
+	return err
 }
 
 func (l *leadership) adopt(ctx context.Context, repo *repository, found []state.Snapshot) error {

@@ -100,6 +100,7 @@ func (c *Controller) newLeadership(ctx context.Context) *leadership {
 func (c *Controller) Lead(ctx context.Context) {
 	l := c.newLeadership(ctx)
 	l.running.Go(l.keepHouse)
+	l.running.Go(l.repairs)
 	c.current.Store(l)
 	l.schedule()
 	l.mu.Lock() // waits for whoever has just found ctx alive

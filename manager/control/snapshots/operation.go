@@ -58,6 +58,8 @@ func requestFor(in input) operation.Request[input] {
 		title = msg.New("Take a snapshot of the volume %s", v.Name)
 	case state.SnapshotSafety:
 		title = msg.New("Take a safety snapshot of the volume %s", v.Name)
+	case state.SnapshotRepair:
+		title = msg.New("Replace the damaged snapshots of the volume %s", v.Name)
 	case state.SnapshotFinal:
 		title = msg.New("Take the final snapshot of the volume %s", v.Name)
 	}

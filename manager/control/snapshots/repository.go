@@ -206,6 +206,17 @@ func (l *leadership) describe(ctx context.Context, repo *repository) error {
 	return repo.putJSON(ctx, key, want)
 }
 
+// describeLoss updates the receipt of the snapshot before a sudden loss, so that it stays protected after an adoption.
+func (l *leadership) describeLoss(ctx context.Context, repo *repository, next *state.Snapshot) error {
+	_, recorded, err := l.recordOf(repo)
+	for _, s := range recorded {
+		if s.LossAt.Equal(next.Time) {
+			err = errors.Join(err, repo.putReceipt(ctx, s))
+		}
+	}
+	return err
+}
+
 // recordOf returns a repository's record, which has no ID if there is none, and its snapshots, including expired ones.
 func (l *leadership) recordOf(repo *repository) (r state.SnapshotRepository, list []state.Snapshot, err error) {
 	err = l.store.View(func(tx *state.Tx) error {

@@ -1,6 +1,7 @@
 package snapshots
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"slices"
@@ -9,15 +10,49 @@ import (
 	"kiosc/cluster/state"
 )
 
-// maxEpochs limits the snapshots that are kept because the volume was replaced after them.
-const maxEpochs = 10
+const (
+	// maxEpochs limits the snapshots that are kept because the volume was replaced after them.
+	maxEpochs = 10
+	// maxLosses limits those that are kept because most files were lost after them.
+	maxLosses = 10
+	// keepDamaged gives administrators time to restore the store from a copy.
+	keepDamaged = 14 * 24 * time.Hour
+)
 
 // Expired returns the IDs of the snapshots that retention drops. list is ordered newest first.
+//
+// Damaged snapshots displace no others, and expire only once a readable one is newer. The newest complete snapshot is
+// always kept, and so are the largest ones that precede a sudden loss.
+func (s Settings) Expired(list []state.Snapshot, now time.Time) (ids []string) {
+	var readable, beforeLoss []state.Snapshot
+	for _, one := range list {
+		if !one.Damaged() {
+			readable = append(readable, one)
+		} else if len(readable) > 0 && now.Sub(one.DamagedAt) >= keepDamaged {
+			ids = append(ids, one.ID)
+		}
+		if !one.Damaged() && now.Sub(one.LossAt) < state.KeepBeforeLoss {
+			beforeLoss = append(beforeLoss, one)
+		}
+	}
+	slices.SortStableFunc(beforeLoss, func(a, b state.Snapshot) int { return cmp.Compare(b.Files, a.Files) })
+	spared := beforeLoss[:min(len(beforeLoss), maxLosses)]
+	if i := slices.IndexFunc(readable, func(one state.Snapshot) bool {
+		return !one.Incomplete() && one.Reason != state.SnapshotSafety
+	}); i >= 0 {
+		spared = append(spared, readable[i])
+	}
+	return append(ids, slices.DeleteFunc(s.tooOld(readable, now), func(id string) bool {
+		return slices.ContainsFunc(spared, func(one state.Snapshot) bool { return one.ID == id })
+	})...)
+}
+
+// tooOld applies the site's rules.
 //
 // As in restic, the rules count the hours, days and weeks that have a snapshot, so an idle volume loses none. The last
 // snapshot before a restore, import or replacement is kept as long as a deleted volume's. Safety snapshots hold
 // discarded files, so they displace no others.
-func (s Settings) Expired(list []state.Snapshot, now time.Time) (ids []string) {
+func (s Settings) tooOld(list []state.Snapshot, now time.Time) (ids []string) {
 	periods := []struct {
 		length time.Duration
 		left   int

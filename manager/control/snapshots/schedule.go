@@ -29,7 +29,7 @@ type candidate struct {
 	record state.SnapshotRepository // without an ID if the volume has none
 	source state.SnapshotSource
 	inUse  bool
-	urgent bool // see state.Volume.AwaitsSnapshot
+	urgent state.SnapshotReason // why it needs a snapshot even without a schedule; empty if it does not
 	due    time.Time
 }
 
@@ -88,7 +88,9 @@ func volumesInUse(tx *state.Tx) (map[state.VolumeRef]bool, error) {
 func (l *leadership) candidates(scheduled bool) (list []candidate, err error) {
 	err = l.store.View(func(tx *state.Tx) error {
 		volumes, err := tx.ExistingVolumes()
-		volumes = slices.DeleteFunc(volumes, func(v state.Volume) bool { return !scheduled && !v.AwaitsSnapshot })
+		volumes = slices.DeleteFunc(volumes, func(v state.Volume) bool {
+			return !scheduled && !v.AwaitsSnapshot && v.Repository == ""
+		})
 		if err != nil || len(volumes) == 0 || tx.FeatureLevel() < state.ReleaseA3110a68 {
 			return err
 		}
@@ -97,17 +99,25 @@ func (l *leadership) candidates(scheduled bool) (list []candidate, err error) {
 			return err
 		}
 		for _, v := range volumes {
-			c := candidate{inUse: inUse[v.VolumeRef], urgent: v.AwaitsSnapshot}
+			c := candidate{inUse: inUse[v.VolumeRef]}
 			if c.record, _, err = tx.SnapshotRepository(v.VolumeRef, v.Repository); err != nil {
 				return err
 			}
 			c.record.Volume = v.VolumeRef
+			switch {
+			case c.record.Repair == state.RepairSnapshot:
+				c.urgent = state.SnapshotRepair
+			case v.AwaitsSnapshot:
+				c.urgent = state.SnapshotRestored
+			case !scheduled:
+				continue
+			}
 			if c.source, err = tx.SnapshotSource(&c.record); errors.As(err, new(*fault.Error)) {
 				continue
 			} else if err != nil {
 				return err
 			}
-			if !c.record.Substitute && (c.inUse || !unchanged(&c.record, c.source)) {
+			if !c.record.Substitute && (c.inUse || c.urgent == state.SnapshotRepair || !unchanged(&c.record, c.source)) {
 				list = append(list, c)
 			}
 		}
@@ -143,7 +153,7 @@ func (c *candidate) dueAt(since, now time.Time, interval time.Duration) time.Tim
 		}
 	}
 	switch {
-	case c.urgent:
+	case c.urgent != "":
 		due = since
 	case !c.inUse && latest.Reason == state.SnapshotStopped:
 		notBefore(latest.Time, minGap)
@@ -178,8 +188,8 @@ func (l *leadership) startDue(candidates []candidate, next time.Time) time.Time 
 			continue
 		}
 		reason := state.SnapshotScheduled
-		if c.urgent {
-			reason = state.SnapshotRestored
+		if c.urgent != "" {
+			reason = c.urgent
 		} else if !c.inUse && (c.record.RecoveryPoint.Epoch == c.source.Epoch || c.record.RecoveryPoint.ID == "") {
 			reason = state.SnapshotStopped
 		}

@@ -75,10 +75,17 @@ type server struct {
 	stored   bool   // that upload has succeeded
 	added    int64
 	read     int64
+	served   map[string]bool // keys of the files that have been read
 }
 
 func newServer(repo *repository, a access) *server {
-	return &server{repo: repo, access: a, locks: make(map[string][]byte), uploaded: make(map[string][]string)}
+	return &server{
+		repo:     repo,
+		access:   a,
+		locks:    make(map[string][]byte),
+		uploaded: make(map[string][]string),
+		served:   make(map[string]bool),
+	}
 }
 
 func (s *server) ServeHTTP(w http.ResponseWriter, r *http.Request) {
@@ -188,6 +195,7 @@ func (s *server) get(w http.ResponseWriter, r *http.Request, dir, name string) e
 	n, _ := io.Copy(w, content) // the client notices a short response, and retries
 	s.mu.Lock()
 	defer s.mu.Unlock()
+	s.served[key] = true
 	if s.read += n; s.sent != nil {
 		s.sent(s.read)
 	}

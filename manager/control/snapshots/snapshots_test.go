@@ -44,7 +44,7 @@ func keepOnlyTheLatest(s *snapshots.Settings) {
 	s.KeepLast, s.KeepHourly, s.KeepDaily, s.KeepWeekly = 1, 0, 0, 0
 }
 
-func TestRestic_SnapshotPruneRestoreAndDamage(t *testing.T) {
+func TestRestic_SnapshotPruneAndRestore(t *testing.T) {
 	f := newFixture(t)
 	_, v := f.app("data")
 	source, target := t.TempDir(), t.TempDir()
@@ -88,20 +88,6 @@ func TestRestic_SnapshotPruneRestoreAndDamage(t *testing.T) {
 	out, err := restic(t.Context(), dir, password, "--no-lock", "dump", "latest", file)
 	require.NoError(t, err)
 	require.Equal(t, "second", out, "plain restic reads the directory")
-
-	for pack := range files(filepath.Join(dir, "data")) {
-		require.NoError(t, os.Remove(pack))
-	}
-	var problems msg.Text
-	require.NoError(t, f.Verify(t.Context(), nil, false, func(problem msg.Text) { problems = problem }))
-	require.Contains(t, problems.String(), "The snapshots of the volume Mice / data are damaged")
-	f.Do(&state.SnapshotsMaintained{Volume: v, Repository: second.Repository, Garbage: true})
-	f.Do(&state.SnapshotFailed{Volume: v, Repository: second.Repository}) // makes the prune urgent
-	f.collect()
-	concerns, err := f.Concerns()
-	require.NoError(t, err)
-	require.Len(t, concerns, 1)
-	require.Contains(t, concerns[0].Text.String(), "damaged snapshots")
 }
 
 func TestReset_DropsTheSnapshotsOfALostStore(t *testing.T) {
@@ -111,10 +97,12 @@ func TestReset_DropsTheSnapshotsOfALostStore(t *testing.T) {
 	f.act(id, state.Stop, state.Exited)
 	f.take(v)
 	require.False(t, f.record(v).Changed)
+	f.unreachable.Store(true)
 	require.NoError(t, os.RemoveAll(f.dir+"/store"))
 	require.NoError(t, f.content.Reset(t.Context()))
 	f.wait("the snapshot is dropped", func() bool { return len(f.ids(v)) == 0 })
 	require.True(t, f.record(v).Changed, "the idle volume is due again")
+	require.Len(t, f.notices(state.NoticeSnapshotsDamaged), 1, "the owner learns of it")
 }
 
 func TestHost_CanOnlyAppend(t *testing.T) {
@@ -310,6 +298,7 @@ func TestSchedule_SkipsIdleVolumes(t *testing.T) {
 	f.junkRepository(v)
 	f.junkRepository(busy)
 	f.set(func(s *snapshots.Settings) { s.Interval, s.KeepLast = 100*time.Millisecond, 100 })
+	f.result.Store(new(transfer.SnapshotResult)) // files change, and the pause fails
 	require.Zero(t, f.jobs.Load())
 	f.scheduled.Store(true)
 	f.Store().Notify(state.TopicSnapshots)

@@ -11,6 +11,7 @@ import (
 	"github.com/google/uuid"
 
 	"kiosc/cluster/fault"
+	"kiosc/cluster/human"
 	"kiosc/cluster/msg"
 	"kiosc/cluster/spec"
 	"kiosc/cluster/state"
@@ -23,6 +24,10 @@ const (
 	jobTimeout = 24 * time.Hour
 	// maxPause is how long an app may be paused. The snapshot then continues while the app runs.
 	maxPause = 2 * time.Minute
+	// maxDefaultPause applies if only the site's default asks for the pause.
+	maxDefaultPause = 30 * time.Second
+	// maxOmission limits what a host says about unreadable paths, in bytes.
+	maxOmission = 1000
 	// cleanupTimeout limits the removal of a failed snapshot's files.
 	cleanupTimeout = 5 * time.Minute
 )
@@ -56,10 +61,11 @@ func userError(err error) error {
 
 // usage is what the state says about a volume that is about to be read.
 type usage struct {
-	record  state.SnapshotRepository
-	source  state.SnapshotSource
-	inUse   bool
-	pausing bool // a container asks for it
+	record   state.SnapshotRepository
+	source   state.SnapshotSource
+	inUse    bool
+	pausing  bool // a container asks for it
+	optedOut bool // a container ignores the site's defaults
 }
 
 func (l *leadership) usageOf(r *state.SnapshotRepository) (u usage, err error) {
@@ -78,6 +84,7 @@ func (l *leadership) usageOf(r *state.SnapshotRepository) (u usage, err error) {
 			}) {
 				c, _, unreadable := tx.Container(in.Container) // an instance can run an earlier revision
 				u.inUse, u.pausing, err = true, u.pausing || c.Spec.SnapshotPause, errors.Join(err, unreadable)
+				u.optedOut = u.optedOut || c.Spec.IgnoreSnapshotDefaults
 			}
 		}
 		return err
@@ -103,6 +110,14 @@ func (l *leadership) take(ctx context.Context, run *snapshotRun, r state.Snapsho
 	if before.record.Substitute && s.Reason != state.SnapshotManual {
 		s.Reason = state.SnapshotSafety // as the state records it, so that the receipt agrees
 	}
+	if before.record.Repair == state.RepairIndex {
+		if err := l.repair(ctx, repo, nil); err != nil {
+			return l.noteFailure(ctx, &r, before.source, userError(err))
+		}
+		if before, err = l.usageOf(&r); err != nil {
+			return err
+		}
+	}
 	server := newServer(repo, appendOnly)
 	if err := l.backUp(ctx, run, server, &s, before); err != nil {
 		l.discard(server, &r)
@@ -120,14 +135,15 @@ func (l *leadership) take(ctx context.Context, run *snapshotRun, r state.Snapsho
 		}
 		return err
 	}
-	if err := errors.Join(repo.putReceipt(l.ctx, s), l.describe(l.ctx, repo), l.expire(l.ctx, repo)); err != nil {
+	if err := errors.Join(repo.putReceipt(l.ctx, s), l.describeLoss(l.ctx, repo, &s), l.describe(l.ctx, repo),
+		l.expire(l.ctx, repo)); err != nil {
 		l.cfg.Logger.Warn("garbage collection must complete a snapshot", "volume", r.Volume.Name, "error", err)
 	}
 	return nil
 }
 
 // backUp runs restic on the host, and completes s. A first pass keeps a pause short, because the second one reads only
-// the files that have changed since.
+// the files that have changed since. By default, there is no second pass if nothing has changed during the first.
 func (l *leadership) backUp(ctx context.Context, run *snapshotRun, server *server, s *state.Snapshot, u usage) error {
 	ctx, cancel := context.WithTimeout(ctx, jobTimeout)
 	defer cancel()
@@ -142,9 +158,15 @@ func (l *leadership) backUp(ctx context.Context, run *snapshotRun, server *serve
 	if err := repo.initialize(ctx); err != nil {
 		return err
 	}
-	job := transfer.TakeSnapshot{Volume: transfer.Volume{Project: s.Volume.Project, Name: s.Volume.Name},
-		Password: repo.password}
-	if ok, _ := repo.has(ctx, repo.key(snapshotFiles, u.record.RecoveryPoint.ID)); ok && u.record.Damage == "" {
+	job := transfer.TakeSnapshot{
+		Volume:        transfer.Volume{Project: s.Volume.Project, Name: s.Volume.Name},
+		Password:      repo.password,
+		DetectChanges: u.inUse && !pause,
+		// The files are discarded after a safety or final snapshot.
+		AllowIncomplete: l.cfg.Operations.Recorded() && s.Reason != state.SnapshotSafety && !u.source.Final,
+	}
+	reread := u.record.Repair != "" || u.record.Damage != "" && !l.cfg.Operations.Recorded()
+	if ok, _ := repo.has(ctx, repo.key(snapshotFiles, u.record.RecoveryPoint.ID)); ok && !reread {
 		job.Parent = u.record.RecoveryPoint.ID
 	}
 	pass := func() (err error) {
@@ -156,14 +178,27 @@ func (l *leadership) backUp(ctx context.Context, run *snapshotRun, server *serve
 			return err
 		}
 		s.Time, s.Files, s.Bytes, s.Added = job.Time, max(0, result.Files), max(0, result.Bytes), server.added
-		s.Consistent = job.Pause > 0 && result.Paused
+		if result.Omitted > 0 && !job.AllowIncomplete {
+			return msg.Error("the Docker host has stored an incomplete snapshot")
+		}
+		s.Consistent = job.Pause > 0 && result.Paused || job.DetectChanges && result.Unchanged
+		if s.Omitted, s.Omission = max(0, result.Omitted), ""; s.Incomplete() {
+			s.Omission = human.Truncate(human.Sanitize(result.Omission), maxOmission)
+		}
 		s.ID, err = server.takeSnapshotID()
 		return err
 	}
-	if err := pass(); err != nil || !pause {
+	switch err := pass(); {
+	case err != nil:
 		return err
+	case pause:
+		job.Pause = maxPause
+	case u.inUse && !s.Consistent && !u.optedOut && l.settings().Pause:
+		job.Pause = maxDefaultPause
+	default:
+		return nil
 	}
-	job.Parent, job.Pause = s.ID, maxPause
+	job.Parent, job.DetectChanges = s.ID, false
 	if err := pass(); err != nil {
 		return err
 	}

@@ -42,6 +42,7 @@ type Hosts interface {
 type Snapshots interface {
 	Off() error
 	OffOn(node string) error
+	AutoRestore() bool
 	TakeSafety(ctx context.Context, v state.VolumeRef) error
 	Restore(ctx context.Context, s state.Snapshot, node string, into transfer.Volume,
 		progress func(transfer.Progress)) error

@@ -96,6 +96,8 @@ func (e *execution) restore(ctx context.Context) error {
 		var found bool
 		if snapshot, found, err = tx.FindSnapshot(e.t.Refs()[0], e.t.Snapshot); err == nil && !found {
 			err = fault.New(fault.Conflict, "The snapshot no longer exists.")
+		} else if snapshot.Damaged() {
+			err = fault.New(fault.Conflict, "The snapshot is damaged and cannot be restored.")
 		}
 		return err
 	})

@@ -145,7 +145,7 @@ func (p *Planner) commonHost(in *state.Instance, want schedule.Want, volumes []s
 func (p *Planner) recoverVolume(ctx context.Context, in *state.Instance, v *state.Volume) (wait msg.Text, err error) {
 	home := p.hosts[v.Host]
 	down := !v.Lost && !v.Reserved && home != nil && home.Node.Health == state.Down
-	if !v.Lost && v.Host != "" && !v.Reserved && !(down && in.Spec.AutoRestore) {
+	if !v.Lost && v.Host != "" && !v.Reserved && !(down && p.restoresAutomatically(&in.Spec)) {
 		return "", nil
 	}
 	var repository state.SnapshotRepository
@@ -164,6 +164,9 @@ func (p *Planner) recoverVolume(ctx context.Context, in *state.Instance, v *stat
 		return "", nil
 	case adopting && (restorable || p.cfg.Snapshots.Off() == nil):
 		return "Waiting for Kiosc to search the content store for snapshots after the restore.", nil
+	case repository.RecoveryPoint.ID == "" && repository.Unprotected() && v.Lost:
+		return msg.New("The volume %s is lost, and its recovery point is damaged. Ask an administrator to restore "+
+			"the content store, or delete the volume to start with an empty one.", v.Name), nil
 	case repository.RecoveryPoint.ID == "" && restorable && v.Lost:
 		return msg.New("The volume %s is lost, and its snapshots hold only files that were replaced later. Restore "+
 			"one of them, import the files again, or delete the volume to start with an empty one.", v.Name), nil
@@ -176,6 +179,10 @@ func (p *Planner) recoverVolume(ctx context.Context, in *state.Instance, v *stat
 		return refusal, err
 	}
 	return msg.New("Restoring the volume %s from its recovery point.", v.Name), err
+}
+
+func (p *Planner) restoresAutomatically(s *spec.Spec) bool {
+	return s.AutoRestore || !s.IgnoreSnapshotDefaults && p.cfg.Snapshots != nil && p.cfg.Snapshots.AutoRestore()
 }
 
 // Prepare requests the transfers that an instance needs before it can start. data are its data mounts. It

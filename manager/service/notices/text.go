@@ -109,6 +109,16 @@ func words(n *state.Notice, project string) (title, text msg.Text) {
 	case state.NoticeSnapshotsFailing:
 		return msg.New("Snapshots of a volume of %s are failing", n.About), join(msg.Stored(n.Reason, n.ReasonMsg),
 			"If the Docker host fails, recent changes will be lost. Contact an administrator if the problem persists.")
+	case state.NoticeSnapshotsDamaged:
+		return msg.New("Snapshots of a volume of %s are damaged", n.About), join(msg.Stored(n.Reason, n.ReasonMsg),
+			"If a Docker host still has the files, Kiosc stores them again automatically. Otherwise, contact an "+
+				"administrator.")
+	case state.NoticeSnapshotIncomplete:
+		return msg.New("A snapshot of a volume of %s is incomplete", n.About), join(msg.Stored(n.Reason, n.ReasonMsg),
+			"These files are not protected. The volume's page shows the paths and the causes.")
+	case state.NoticeFilesLost:
+		return msg.New("A volume of %s has lost most of its files", n.About), join(msg.Stored(n.Reason, n.ReasonMsg),
+			"If that was not intended, restore the snapshot on the volume's page. Kiosc keeps it for 90 days.")
 	case state.NoticeVolumeKept:
 		return msg.New("A deleted volume of %s has no final snapshot yet", n.About),
 			join(msg.Stored(n.Reason, n.ReasonMsg), "Kiosc retries automatically. You can also download or discard "+

@@ -3,6 +3,7 @@ package volumes
 import (
 	"cmp"
 	"context"
+	"slices"
 	"strings"
 	"time"
 
@@ -169,6 +170,10 @@ func snapshotOf(v *Volume, id string) (state.Snapshot, error) {
 	if id == "" && v.RecoveryPoint != nil {
 		return v.RecoveryPoint.Snapshot, nil
 	}
+	if id == "" && slices.ContainsFunc(v.Snapshots, func(s Snapshot) bool { return s.Damaged() }) {
+		return state.Snapshot{}, fault.New(fault.Conflict, "The volume has no recovery point, because snapshots are "+
+			"damaged. Select a readable one, if any.")
+	}
 	if id == "" && len(v.Snapshots) > 0 {
 		return state.Snapshot{}, fault.New(fault.Conflict, "The volume has no recovery point, because its snapshots "+
 			"hold only files that were replaced later. Select one of them.")
@@ -208,6 +213,8 @@ func (s *Service) Restore(ctx context.Context, a auth.Actor, ref state.VolumeRef
 		return nil, err
 	case v.ProjectTitle == "":
 		return nil, errProjectDeleted
+	case chosen.Damaged():
+		return nil, fault.New(fault.Conflict, "The snapshot is damaged and cannot be restored. Select another one.")
 	case to != "" && to != v.Host.ID && v.HasData() && v.Status != client.VolumeHostDown:
 		return nil, fault.New(fault.Conflict, msg.New("The volume is on the Docker host %s, which is up. Restore it "+
 			"there, then move it.", v.Host.Name))
@@ -272,6 +279,11 @@ func (s *Service) Snapshot(ctx context.Context, a auth.Actor, ref state.VolumeRe
 		taken, err = s.cfg.Snapshots.Take(ctx, a, v, pause, e)
 		return err
 	})
+	if err == nil && taken.Incomplete() {
+		if _, denied := s.find(a, ref, (*access).export); denied != nil {
+			taken.Omission = ""
+		}
+	}
 	return Snapshot{Snapshot: taken}, err
 }
 

@@ -27,6 +27,8 @@ type Volume struct {
 	// not stand for the current files.
 	RecoveryPoint   *Snapshot
 	RecoveryWarning msg.Text
+	// Unprotected means that damage in the store affects, or may affect, the newest recovery point.
+	Unprotected bool
 	// AwaitsSnapshot means that restored or imported files are about to get their first snapshot.
 	AwaitsSnapshot bool
 	// FinalSnapshot means that a deletion would take a snapshot first.
@@ -63,6 +65,20 @@ type Volume struct {
 type Snapshot struct {
 	state.Snapshot
 	OfDeleted bool
+}
+
+// snapshotView omits the names of unreadable files, which authorize adds for those who may read the volume.
+func snapshotView(s state.Snapshot, ofDeleted bool) *Snapshot {
+	s.Omission = ""
+	return &Snapshot{s, ofDeleted}
+}
+
+// KeptUntil returns how long the snapshot is kept because most files were lost after it, or the zero time.
+func (s *Snapshot) KeptUntil() time.Time {
+	if s.LossAt.IsZero() || s.OfDeleted {
+		return time.Time{}
+	}
+	return s.LossAt.Add(state.KeepBeforeLoss)
 }
 
 // Pattern returns the name as containers write it, with spec.UserPlaceholder.
@@ -193,10 +209,10 @@ func (r *reader) current(info state.VolumeInfo) (v Volume, err error) {
 		return v, err
 	}
 	if point := repository.RecoveryPoint; point.ID != "" {
-		v.RecoveryPoint = &Snapshot{point, point.Repository != repository.ID}
+		v.RecoveryPoint = snapshotView(point, point.Repository != repository.ID)
 	}
 	v.AwaitsSnapshot = record.AwaitsSnapshot && !record.Partial && v.HasData()
-	v.RecoveryWarning = recoveryWarning(&record, &repository)
+	v.RecoveryWarning, v.Unprotected = recoveryWarning(&record, &repository), repository.Unprotected()
 	if v.FinalSnapshot, err = r.tx.GetsFinalSnapshot(&record); err != nil {
 		return v, err
 	}
@@ -217,6 +233,18 @@ func recoveryWarning(record *state.Volume, repository *state.SnapshotRepository)
 	case repository.Substitute:
 		return "The volume was lost and replaced with an empty one. Its recovery point still holds the lost files, " +
 			"and scheduled snapshots are suspended. Restore it, or take a snapshot to keep the new files instead."
+	case repository.Repair == state.RepairIndex && repository.SkippedPoint.IsZero():
+		return "The content store is damaged, so the recovery point may be unreadable. Kiosc is checking and " +
+			"repairing the snapshots."
+	case repository.Unprotected() && repository.RecoveryPoint.ID == "":
+		return "The recovery point is damaged, and no earlier one is readable. The volume is unprotected until " +
+			"Kiosc has stored its files again."
+	case repository.Unprotected():
+		return msg.New("The snapshot of %s is damaged, so the recovery point is an earlier one. Later changes are "+
+			"unprotected until Kiosc has stored the files again.", msg.Moment(repository.SkippedPoint))
+	case repository.RecoveryPoint.Incomplete():
+		return msg.New("The recovery point is incomplete. Paths that could not be read: %d. Rename or remove them, "+
+			"and take a snapshot.", repository.RecoveryPoint.Omitted)
 	case repository.RecoveryPoint.ID == "" && (record.AwaitsSnapshot || !repository.Replaced.At.IsZero()):
 		return "The current files have no snapshot yet, so the volume has no recovery point and is not restored " +
 			"automatically."
@@ -257,7 +285,7 @@ func (r *reader) deleted(info state.VolumeInfo, repository *state.SnapshotReposi
 	v := Volume{VolumeInfo: deletedInfo(info, repository), Status: client.VolumeDeleted, Repository: repository.ID}
 	err := r.addKept(&v, repository.ID)
 	if point := repository.RecoveryPoint; point.ID != "" {
-		v.RecoveryPoint = &Snapshot{point, true}
+		v.RecoveryPoint = snapshotView(point, true)
 	}
 	if v.RecoveryPoint != nil && !v.FinalPending() {
 		v.Size, v.RecoverableUntil = &v.RecoveryPoint.Bytes, r.recoverableUntil(repository.DeletedAt)
@@ -358,6 +386,13 @@ func (s *Service) authorize(a auth.Actor, ref state.VolumeRef, allowed action) (
 			return errNoVolume
 		}
 		v.Can = in.permissions(&v)
+		for i, one := range v.Snapshots {
+			if !v.Can.Export {
+				v.Snapshots[i].Omission = ""
+			} else if v.RecoveryPoint != nil && v.RecoveryPoint.ID == one.ID {
+				v.RecoveryPoint.Omission = one.Omission
+			}
+		}
 		v.Member = in.can(auth.ViewContainer)
 		for _, n := range r.nodes {
 			if v.Can.Move && n.ID != v.Host.ID && n.Health != state.Down && n.Availability != state.Draining {

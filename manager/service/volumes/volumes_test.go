@@ -308,6 +308,25 @@ func TestPersonalVolume_OfAnUnknownUserStaysPrivate(t *testing.T) {
 	require.Len(t, erased, 1)
 }
 
+func TestIncompleteSnapshot_NamesFilesOnlyToThoseWhoMayReadThem(t *testing.T) {
+	s := newSite(t)
+	v := s.Volume("work-" + s.Users["guest"])
+	r := s.Do(&state.SnapshotRepositoryCreated{ID: uuid.NewString(), Volume: v}).(state.SnapshotRepository)
+	s.Do(&state.SnapshotTaken{Snapshot: state.Snapshot{ID: strings.Repeat("a", 64), Volume: v, Repository: r.ID,
+		Node: managertest.Host, Epoch: 1, Omitted: 1, Omission: "diary"}})
+	for user, want := range map[string]string{"guest": "diary", "owner": "", "root": ""} {
+		got, err := s.Get(s.as(user), v)
+		require.NoError(t, err)
+		require.Contains(t, got.RecoveryWarning.String(), "incomplete")
+		require.Equal(t, []string{want, want}, []string{got.RecoveryPoint.Omission, got.Snapshots[0].Omission}, user)
+	}
+	all, err := s.List(s.as("root"), volumes.Filter{})
+	require.NoError(t, err)
+	for _, one := range all {
+		require.True(t, one.RecoveryPoint == nil || one.RecoveryPoint.Omission == "")
+	}
+}
+
 func TestErase_ReachesAllProjectsConflictsAndDownHosts(t *testing.T) {
 	s, ctx := newSite(t), t.Context()
 	root, mice := s.as("root"), s.Project

@@ -23,6 +23,7 @@ export function applicable(form: HTMLFormElement): Record<string, boolean> {
     volumes: mode !== "seats" && !replicated,
     auto_restore: hasVolumes,
     snapshot_pause: hasVolumes,
+    ignore_snapshot_defaults: hasVolumes,
     volume_limit: hasVolumes,
     data_mounts: form.querySelector("[data-mount]") !== null,
     heartbeat_url: valueOf(form, "protocol") !== "h2c",
