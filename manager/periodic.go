@@ -74,8 +74,8 @@ func (m *Manager) periodic() []tasks.Task {
 		{Name: contentstore.CollectTask, Schedule: "17 4 * * *", Timeout: 12 * time.Hour,
 			Run:   m.nodes.IfClockRight(m.content.Collect),
 			About: "Deletes archived images and snapshots that neither the site nor a retained backup needs."},
-		{Name: contentstore.VerifyTask, Schedule: "37 5 * * 0", Timeout: 12 * time.Hour, Run: m.content.VerifyPresence,
-			About: "Checks that the content store has all archived images and snapshots."},
+		{Name: contentstore.VerifyTask, Schedule: "37 5 * * *", Timeout: 12 * time.Hour, Run: m.content.VerifyNext,
+			About: "Checks that the content store has all images, code and snapshots, and reads a part of the data."},
 	}
 }
 

@@ -113,7 +113,8 @@ func (m *Manager) runRest(rest *parts, front *proxy.Server) {
 	}
 	if m.metrics != nil {
 		all := metrics.New(m.store, m.cfg.Version, m.cfg.Logger, m.node, m.health, m.hub, m.nodes, m.service.People,
-			m.dispatcher, m.tasks, front, m.disk, m.diskUsage, m.content, m.snapshots, m.maintenanceMetrics())
+			m.dispatcher, m.tasks, front, m.disk, m.diskUsage, m.content, m.snapshots, m.recovery(),
+			m.maintenanceMetrics())
 		rest.run(func(ctx context.Context) error { return all.Serve(ctx, m.metrics) })
 	}
 }

@@ -29,6 +29,7 @@ func (m *Manager) newServices() *service.Services {
 		Resources:    m.hub,
 		Rotations:    m.rotator,
 		Content:      m.content,
+		Recovery:     m.recovery().Report,
 		Backups:      m.backups,
 		Progress:     m.dispatcher,
 		Usage:        m.usage,

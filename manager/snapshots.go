@@ -2,9 +2,11 @@ package manager
 
 import (
 	"context"
+	"time"
 
 	"kiosc/cluster/blob"
 	"kiosc/cluster/msg"
+	"kiosc/manager/control/recovery"
 	"kiosc/manager/control/snapshots"
 	"kiosc/manager/node/contentstore"
 )
@@ -28,10 +30,26 @@ func (m *Manager) assembleSnapshots() {
 		Logger:       m.cfg.Logger,
 	})
 	m.content.Register(contentstore.Section{
-		Prefix: snapshots.Prefix,
-		Verify: m.snapshots.Verify,
+		Prefix:  snapshots.Prefix,
+		Verify:  m.snapshots.Verify,
+		Corrupt: m.snapshots.Corrupt,
 		Collect: func(ctx context.Context, _ blob.Store, _ contentstore.Retention) error {
 			return m.snapshots.Collect(ctx)
 		},
 	})
+}
+
+// recovery needs the content store, the snapshots and the backups.
+func (m *Manager) recovery() *recovery.Reporter {
+	return &recovery.Reporter{
+		State:     m.store,
+		Store:     m.content.Store,
+		Snapshots: m.snapshots,
+		Backups:   m.backups.Stored,
+		Retained: func() ([]time.Time, error) {
+			keep, err := m.content.Retention()
+			return keep.Confirmed, err
+		},
+		Logger: m.cfg.Logger,
+	}
 }

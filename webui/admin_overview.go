@@ -32,6 +32,7 @@ type overviewPage struct {
 	adminFrame
 	Concerns []concern
 	Stats    []stat
+	Recovery *recoveryPanel
 	// Steps lead through what a new site needs.
 	Steps []firstStep
 	// Nodes are the Docker hosts.
@@ -98,6 +99,11 @@ func (ui *UI) overview(v *request) error {
 		return err
 	}
 	p.Concerns = append(p.Concerns, gaps...)
+	recovery, err := ui.svc.Site.Recovery(v.UserContext(), v.Actor)
+	if err != nil {
+		return err
+	}
+	p.addRecovery(recovery)
 	ui.addAppOrigin(v.Ctx, &p)
 	if p.Steps, err = ui.firstSteps(v.Actor, status, containers); err != nil {
 		return err

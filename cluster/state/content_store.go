@@ -1,6 +1,7 @@
 package state
 
 import (
+	"errors"
 	"slices"
 	"time"
 
@@ -57,7 +58,7 @@ func (c *ContentStoreSet) apply(tx *Tx) (any, error) {
 	}
 	s.ID, s.Location, s.FrozenBy = c.ID, c.Location, c.FrozenBy
 	if c.Reset {
-		if err := tx.awaitSnapshotAdoption(); err != nil {
+		if err := errors.Join(tx.awaitSnapshotAdoption(), tx.delete(store.Meta, metaVerification)); err != nil {
 			return nil, err
 		}
 	}

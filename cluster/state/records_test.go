@@ -75,6 +75,7 @@ var recordTypes = map[string]any{
 	"reads":                      recentRead{},
 	"meta/version2_clients":      nil,
 	"meta/backups":               []Backup{},
+	"meta/verification":          Verification{},
 	"meta/content_store":         ContentStore{},
 	"meta/cluster":               Cluster{},
 	"meta/condemned_blobs":       condemnedBlobs{},

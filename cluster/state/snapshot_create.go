@@ -122,6 +122,12 @@ func (tx *Tx) ExistingVolumes() ([]Volume, error) {
 	}), err
 }
 
+// RecordedVolumes returns the volumes that have a current copy or are lost.
+func (tx *Tx) RecordedVolumes() ([]Volume, error) {
+	list, err := tx.volumesWhere(func([]byte) bool { return true })
+	return slices.DeleteFunc(list, func(v Volume) bool { return !v.exists() && !v.Lost }), err
+}
+
 // SnapshotRepositoryCreated gives a volume a repository, unless it has one. Applied, it returns the volume's
 // SnapshotRepository.
 type SnapshotRepositoryCreated struct {

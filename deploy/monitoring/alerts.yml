@@ -148,6 +148,13 @@ groups:
         annotations:
           summary: Some volumes have no snapshot
           description: '"kiosc volume ls" lists them, and "kiosc volume show" reports the reason.'
+      - alert: KioscNotRecoverable
+        expr: max(kiosc_recoverable) == 0
+        for: 26h # the nightly backup covers new published versions
+        labels: {severity: warning}
+        annotations:
+          summary: Not everything is recoverable from the latest backup and the content store
+          description: '"kiosc store status" lists the exceptions and their remedies.'
       - alert: KioscWarnings
         expr: kiosc_warnings > 0 or kiosc_node_warnings > 0
         for: 15m

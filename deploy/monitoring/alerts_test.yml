@@ -195,6 +195,14 @@ tests:
       - {expr: *firing, eval_time: 129m, exp_samples: []}
       - {expr: *firing, eval_time: 131m, exp_samples: [{labels: '{alertname="KioscSnapshotMissing"}', value: 1}]}
 
+  - name: KioscNotRecoverable
+    interval: 1m
+    input_series:
+      - {series: 'kiosc_recoverable{instance="m1"}', values: 1+0x9 0+0x1600}
+    promql_expr_test:
+      - {expr: *firing, eval_time: 26h, exp_samples: []}
+      - {expr: *firing, eval_time: 26h15m, exp_samples: [{labels: '{alertname="KioscNotRecoverable"}', value: 1}]}
+
   - name: KioscWarnings
     interval: 1m
     input_series:

@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"errors"
 	"strings"
 
 	"kiosc/manager/client"
@@ -30,4 +31,15 @@ func check(s client.ClusterStatus) error {
 		return nil
 	}
 	return wrong
+}
+
+// checkRecovery returns an unwell unless everything is known to be recoverable.
+func checkRecovery(r *client.Recovery) error {
+	switch {
+	case r == nil:
+		return errors.New("this manager does not report what is recoverable; upgrade it")
+	case !r.Recoverable:
+		return unwell{"not everything is recoverable"}
+	}
+	return nil
 }

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"io"
 	"strconv"
+	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -21,17 +22,25 @@ func newStore() *cobra.Command {
 
 func newStoreStatus() *cobra.Command {
 	var admin connection
+	var checked bool
 	cmd := &cobra.Command{
-		Use: "status", Short: "Show the location, usage and health of the content store",
-		Long:    "Checks that all managers share the content store, and shows what is unprotected.",
-		Example: "  kiosc store status",
+		Use: "status", Short: "Show the health of the content store, and what is recoverable",
+		Long: "Checks that all managers share the content store, and shows which volumes and published versions the\n" +
+			"store and the latest backup could bring back. With --check, the command exits with 4 if there are\n" +
+			"exceptions.",
+		Example: "  kiosc store status\n  kiosc store status --check",
 		Args:    cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			return output(cmd, &admin, printStore)(admin.Store(cmd.Context()))
+			s, err := admin.Store(cmd.Context())
+			if err := output(cmd, &admin, printStore)(s, err); err != nil || !checked {
+				return err
+			}
+			return checkRecovery(s.Recovery)
 		},
 	}
 	admin.add(cmd)
 	addJSON(cmd, &admin.asJSON)
+	cmd.Flags().BoolVar(&checked, "check", false, "exit with 4 unless everything is recoverable")
 	return cmd
 }
 
@@ -58,6 +67,18 @@ func printStore(w io.Writer, s client.StoreStatus) error {
 	}
 	for _, problem := range s.Problems {
 		line("Warning", problem)
+	}
+	if r := s.Recovery; r != nil {
+		line("Recovery", r.Summary)
+		if r.FullyRead != nil {
+			line("All data last read", clock(*r.FullyRead))
+		}
+		for _, e := range r.Exceptions {
+			line("Exception", strings.TrimPrefix(e.Subject+": ", ": ")+e.Problem+" "+e.Remedy)
+		}
+		if more := r.ExceptionCount - len(r.Exceptions); more > 0 {
+			line("More exceptions", strconv.Itoa(more))
+		}
 	}
 	if len(s.Managers) < 2 {
 		return nil

@@ -24,6 +24,49 @@ type StoreStatus struct {
 	OldestBackup *time.Time `json:"oldest_backup"`
 	// Jobs has the running or latest job of each manager.
 	Jobs []StoreJob `json:"jobs"`
+	// Recovery is missing in the responses of older managers.
+	Recovery *Recovery `json:"recovery,omitempty"`
+}
+
+// Recovery says what the latest backup and the content store could bring back.
+type Recovery struct {
+	// Recoverable means that there are no exceptions.
+	Recoverable         bool   `json:"recoverable"`
+	Summary             string `json:"summary"`
+	Volumes             int    `json:"volumes"`
+	RecoverableVolumes  int    `json:"recoverable_volumes"`
+	Versions            int    `json:"versions"`
+	RecoverableVersions int    `json:"recoverable_versions"`
+	// OldestPoint is the oldest recovery point among the recoverable volumes that may have changed since.
+	OldestPoint  *time.Time `json:"oldest_point"`
+	LatestBackup *time.Time `json:"latest_backup"`
+	// Verified is the last check that all content exists, and FullyRead the end of the last pass over all data.
+	Verified  *time.Time `json:"verified"`
+	FullyRead *time.Time `json:"fully_read"`
+	// Exceptions are the first of ExceptionCount.
+	Exceptions     []RecoveryException `json:"exceptions"`
+	ExceptionCount int                 `json:"exception_count"`
+}
+
+// The values of RecoveryException.Kind.
+const (
+	ExceptionStore   = "store"
+	ExceptionBackup  = "backup"
+	ExceptionVolume  = "volume"
+	ExceptionVersion = "version"
+	ExceptionApp     = "app"
+)
+
+// RecoveryException is something that is not recoverable, or is not known to be.
+type RecoveryException struct {
+	Kind      string `json:"kind"`
+	Project   string `json:"project,omitempty"`
+	Volume    string `json:"volume,omitempty"`
+	Container string `json:"container,omitempty"`
+	// Subject names a volume, a version or an app for people.
+	Subject string `json:"subject,omitempty"`
+	Problem string `json:"problem"`
+	Remedy  string `json:"remedy"`
 }
 
 // StoreSection is the usage of one part of the content store.

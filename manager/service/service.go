@@ -92,6 +92,7 @@ type Config struct {
 	Rotations    site.Rotations
 	Backups      site.Backups
 	Content      site.ContentStore
+	Recovery     func(context.Context) (*site.Recovery, error)
 	Progress     apps.Progress
 	Usage        apps.Usage
 	Images       images.Checker
@@ -190,6 +191,7 @@ func New(cfg Config) *Services {
 		Rotations:     cfg.Rotations,
 		Backups:       cfg.Backups,
 		Content:       cfg.Content,
+		Recovery:      cfg.Recovery,
 		Settings:      set.Shown,
 		Branding:      func() site.Branding { return now().Branding },
 		CheckSettings: cfg.Check,

@@ -500,6 +500,9 @@ func (v *Values) table() []Section {
 			{contentstore.SnapshotsSetting, "scheduled-snapshots", Site,
 				truth(&m.Store.ScheduledSnapshots, false).titled("Scheduled snapshots"),
 				"Take volume snapshots on a schedule and when an instance stops. Enabled on newly created sites."},
+			{"KIOSC_STORE_VERIFY_BUDGET", "store-verify-budget", Site,
+				size(&m.Store.VerifyBudget, contentstore.DefaultVerifyBudget, 1<<20, 1<<50).titled("Verification budget"),
+				"Approximate amount of data that the daily verification reads."},
 			{"KIOSC_STORE_BACKUP_DAYS", "store-backup-days", Site,
 				count(&m.Store.BackupLife, day, int(contentstore.DefaultBackupLife/day), 0, century).
 					titled("Content retention for manual backups"),

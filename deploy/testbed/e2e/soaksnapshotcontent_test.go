@@ -74,4 +74,27 @@ for _ in range(25): os.mkdir("d" * 200); os.chdir("d" * 200)'`,
 		admin.shows(text)
 	}
 	require.Regexp(t, "Later changes are missing.* The newer snapshot of .* is damaged", fmt.Sprint(s.Log(app)))
+
+	t.Log("the daily verification finds a flipped bit, and the summary follows")
+	admin.inspect("overview-recovery", "/kioscadmin/overview")
+	admin.shows("There is no current backup.")
+	s.CLI("backup", filepath.Join(t.TempDir(), "site.backup"), "--no-passphrase")
+	s.shell("d2", "data", "head -c 3M /dev/urandom >large")
+	s.CLI("volume", "snapshot", "Demo", "data")
+	require.Contains(t, s.CLI("store", "status", "--check"), "1 of 1 volumes")
+	s.Agent(2).Kill()
+	packs, _ = filepath.Glob(store + "/snapshots/*/data/*/data/*/*")
+	for _, pack := range packs {
+		if content, err := os.ReadFile(pack); err == nil && len(content) > 1<<20 {
+			content[100] ^= 1
+			require.NoError(t, os.WriteFile(pack, content, 0o600))
+		}
+	}
+	s.FailingCLI("task", "run", "store-verify")
+	require.Regexp(t, `(?s)0 of 1 volumes.*Demo / data: Its snapshots are damaged`,
+		s.FailingCLI("store", "status", "--check"))
+	admin.inspect("overview-unprotected", "/kioscadmin/overview")
+	s.Agent(2).Start()
+	s.Wait(settling, "the volume is stored again", func() bool { return !s.volume("data").Unprotected })
+	require.Contains(t, s.CLI("store", "status", "--check"), "last verified on")
 }

@@ -138,6 +138,14 @@ func (c *Controller) OffOn(node string) error {
 // KeepDeleted returns how long a deleted volume stays recoverable.
 func (c *Controller) KeepDeleted() time.Duration { return c.settings().KeepDeleted }
 
+// Interval returns the time between scheduled snapshots, or 0 if they are disabled.
+func (c *Controller) Interval() time.Duration {
+	if !c.cfg.Content.ScheduledSnapshots() {
+		return 0
+	}
+	return c.settings().Interval
+}
+
 // AutoRestore reports whether the site's default is to restore volumes whose Docker host is down.
 func (c *Controller) AutoRestore() bool { return c.settings().AutoRestore }
 

@@ -172,15 +172,21 @@ func (l *leadership) adoptAll(ctx context.Context) error {
 func storedRepositories(ctx context.Context, store blob.Store) (map[string]state.SnapshotRepository, error) {
 	found := make(map[string]state.SnapshotRepository)
 	return found, store.List(ctx, Prefix, func(info blob.Info) error {
-		parts := strings.SplitN(strings.TrimPrefix(info.Key, Prefix), "/", 4)
-		if len(parts) == 4 && found[parts[2]].ID == "" {
-			r := state.SnapshotRepository{ID: parts[2], Volume: state.VolumeRef{Project: parts[0], Name: parts[1]}}
-			if r.Valid() {
-				found[r.ID] = r
-			}
+		if r, ok := repositoryOf(info.Key); ok && found[r.ID].ID == "" {
+			found[r.ID] = r
 		}
 		return nil
 	})
+}
+
+// repositoryOf returns the ID and the volume of the repository that has a file.
+func repositoryOf(key string) (r state.SnapshotRepository, ok bool) {
+	parts := strings.SplitN(strings.TrimPrefix(key, Prefix), "/", 4)
+	if len(parts) < 4 {
+		return r, false
+	}
+	r = state.SnapshotRepository{ID: parts[2], Volume: state.VolumeRef{Project: parts[0], Name: parts[1]}}
+	return r, r.Valid()
 }
 
 // allRepositories returns the recorded repositories and those in the store, least recently pruned first.

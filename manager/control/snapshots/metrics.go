@@ -30,7 +30,7 @@ func (collector) Describe(to chan<- *prometheus.Desc) {
 }
 
 func (c collector) Collect(to chan<- prometheus.Metric) {
-	var age, interval time.Duration
+	var age time.Duration
 	missing := 0
 	err := c.store.View(func(tx *state.Tx) error {
 		volumes, err := tx.ExistingVolumes()
@@ -59,10 +59,7 @@ func (c collector) Collect(to chan<- prometheus.Metric) {
 		c.cfg.Logger.Error("the age of snapshots could not be read", "error", err)
 		return
 	}
-	if c.cfg.Content.ScheduledSnapshots() {
-		interval = c.settings().Interval
-	}
 	to <- prometheus.MustNewConstMetric(ageMetric, prometheus.GaugeValue, age.Seconds())
 	to <- prometheus.MustNewConstMetric(missingMetric, prometheus.GaugeValue, float64(missing))
-	to <- prometheus.MustNewConstMetric(intervalMetric, prometheus.GaugeValue, interval.Seconds())
+	to <- prometheus.MustNewConstMetric(intervalMetric, prometheus.GaugeValue, c.Interval().Seconds())
 }

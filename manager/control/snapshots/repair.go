@@ -2,11 +2,7 @@ package snapshots
 
 import (
 	"context"
-	"crypto/sha256"
-	"encoding/hex"
 	"errors"
-	"io"
-	"io/fs"
 	"path"
 	"slices"
 	"strings"
@@ -23,15 +19,18 @@ const (
 	damagedSuffix = ".damaged"
 	// repairRetry is the wait after a repair has failed, for example in a full store.
 	repairRetry = 5 * time.Minute
+	// sampleEvery is the time between two looks for vanished snapshots.
+	sampleEvery = time.Minute
 )
 
 func isDamage(err error) bool { return errors.As(err, new(*repositoryError)) }
 
-// repairs continues the repairs that were interrupted, and verifies those that are complete.
+// repairs continues the repairs that were interrupted, verifies those that are complete, and looks for vanished
+// snapshots.
 func (l *leadership) repairs() {
 	changed, stop := l.store.Watch(state.TopicSnapshots)
 	defer stop()
-	for l.ctx.Err() == nil {
+	for sampled := time.Now(); l.ctx.Err() == nil; {
 		began := time.Now()
 		var all []state.SnapshotRepository
 		err := l.store.View(func(tx *state.Tx) (err error) {
@@ -45,6 +44,9 @@ func (l *leadership) repairs() {
 				err = errors.Join(err, l.maintain(l.ctx, &r, l.continueRepair))
 			}
 		}
+		if time.Since(sampled) >= sampleEvery {
+			sampled, err = time.Now(), errors.Join(err, l.markVanished(all))
+		}
 		if err != nil && l.ctx.Err() == nil {
 			l.cfg.Logger.Warn("damaged snapshots cannot be repaired; retrying", "error", err)
 			_ = backoff.Sleep(l.ctx, repairRetry)
@@ -53,6 +55,7 @@ func (l *leadership) repairs() {
 		_ = backoff.Sleep(l.ctx, gap)
 		select {
 		case <-changed:
+		case <-time.After(sampleEvery):
 		case <-l.ctx.Done():
 		}
 	}
@@ -222,7 +225,7 @@ func (r *repository) setAsideCorrupt(ctx context.Context) error {
 			if !fileName.MatchString(path.Base(f.Key)) {
 				continue
 			}
-			corrupt, err := r.isCorrupt(ctx, f.Key)
+			corrupt, err := blob.IsCorrupt(ctx, r.store, f.Key)
 			if corrupt {
 				err = r.setAside(ctx, dir, f)
 			}
@@ -232,22 +235,6 @@ func (r *repository) setAsideCorrupt(ctx context.Context) error {
 		}
 	}
 	return nil
-}
-
-// isCorrupt reports whether a file's content differs from the hash that is its name.
-func (r *repository) isCorrupt(ctx context.Context, key string) (bool, error) {
-	content, err := r.store.Get(ctx, key, 0, -1)
-	if errors.Is(err, fs.ErrNotExist) {
-		return false, nil
-	} else if err != nil {
-		return false, err
-	}
-	defer content.Close()
-	sum := sha256.New()
-	if _, err := io.Copy(sum, content); err != nil {
-		return false, err
-	}
-	return hex.EncodeToString(sum.Sum(nil)) != path.Base(key), nil
 }
 
 func (r *repository) setAside(ctx context.Context, dir string, f blob.Info) error {

@@ -145,6 +145,9 @@ func TestDamage_OfAVanishedSnapshotIsReportedUntilItReturns(t *testing.T) {
 	dir, away := v.dirOf(v.ref, s.Repository), filepath.Join(v.dir, "away")
 	require.NoError(t, os.Rename(dir, away))
 
+	gone, err := v.Vanished(t.Context())
+	require.NoError(t, err)
+	require.Len(t, gone, 1)
 	v.collect()
 	require.Equal(t, []string{s.ID}, v.damaged(v.ref))
 	require.Empty(t, v.record(v.ref).RecoveryPoint.ID)

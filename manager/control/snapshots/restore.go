@@ -5,8 +5,8 @@ import (
 	"context"
 	"errors"
 
+	"kiosc/cluster/blob"
 	"kiosc/cluster/fault"
-	"kiosc/cluster/msg"
 	"kiosc/cluster/state"
 	"kiosc/cluster/transfer"
 )
@@ -93,8 +93,8 @@ func (c *Controller) restore(ctx context.Context, s state.Snapshot, node string,
 		return damage
 	}
 	for key := range server.served {
-		if corrupt, _ := repo.isCorrupt(ctx, key); corrupt && key != repo.key("", configFile) {
-			return &repositoryError{msg.New("the file %s in the content store is corrupt", key)}
+		if corrupt, _ := blob.IsCorrupt(ctx, repo.store, key); corrupt && key != repo.key("", configFile) {
+			return errCorrupt(key)
 		}
 	}
 	return err

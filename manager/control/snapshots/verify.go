@@ -40,6 +40,22 @@ func (c *Controller) Verify(ctx context.Context, _ blob.Store, full bool, report
 	return first
 }
 
+// Corrupt repairs the repository that has a file with the wrong hash.
+func (c *Controller) Corrupt(ctx context.Context, _ blob.Store, key string) error {
+	r, ok := repositoryOf(key)
+	l, err := c.awaitLeadership(ctx)
+	if err != nil || !ok {
+		return err
+	}
+	return userError(l.maintain(ctx, &r, func(ctx context.Context, repo *repository) error {
+		return l.repair(ctx, repo, errCorrupt(key))
+	}))
+}
+
+func errCorrupt(key string) error {
+	return &repositoryError{msg.New("the file %s in the content store is corrupt", key)}
+}
+
 // verify returns the damage of one repository, even if the repair fails or leaves none.
 func (l *leadership) verify(ctx context.Context, repo *repository, full bool) (msg.Text, error) {
 	r, recorded, err := l.recordOf(repo)

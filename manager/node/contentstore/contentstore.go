@@ -47,6 +47,8 @@ type Settings struct {
 	ImageArchive, ScheduledSnapshots bool
 	// BackupLife is how long the content of a manual backup is kept.
 	BackupLife time.Duration
+	// VerifyBudget is about how many bytes each scheduled verification reads; 0 for DefaultVerifyBudget.
+	VerifyBudget int64
 }
 
 // Config holds the dependencies of a Service.
@@ -141,6 +143,9 @@ type Section struct {
 	// Verify checks that the content which the state refers to exists, and reads all of it if full is set. It reports
 	// each damaged or missing item, and returns an error only if it cannot continue. It runs on the leader.
 	Verify func(ctx context.Context, store blob.Store, full bool, report func(problem msg.Text)) error
+	// Corrupt handles an object whose content differs from the SHA-256 that ends its key. It runs on the leader. The
+	// scheduled verification reads only the sections that have it.
+	Corrupt func(ctx context.Context, store blob.Store, key string) error
 	// Collect deletes the content that neither the state nor the retention needs. It runs on the leader.
 	Collect func(ctx context.Context, store blob.Store, keep Retention) error
 }

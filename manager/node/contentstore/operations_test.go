@@ -35,11 +35,12 @@ type fixture struct {
 	dir            string
 	stopOperations func()
 	verifications  atomic.Int32
+	budget         atomic.Int64
 	// release ends verifications, which report 500 long problems.
 	release chan struct{}
 }
 
-func newFixture(t *testing.T, level state.FeatureLevel) *fixture {
+func newFixture(t *testing.T, level state.FeatureLevel, more ...contentstore.Section) *fixture {
 	t.Parallel()
 	f := &fixture{Node: managertest.NewNode(t), T: t, dir: t.TempDir(), release: make(chan struct{})}
 	f.Do(&state.ClusterInitialized{Cluster: state.Cluster{ID: uuid.NewString(), CreatedAt: time.Now().UTC()}})
@@ -52,10 +53,15 @@ func newFixture(t *testing.T, level state.FeatureLevel) *fixture {
 		ClusterID:  "cluster",
 		DataDir:    data,
 		Operations: f.Operations,
-		Settings:   func() contentstore.Settings { return contentstore.Settings{Location: f.dir} },
-		Logger:     logger,
+		Settings: func() contentstore.Settings {
+			return contentstore.Settings{Location: f.dir, VerifyBudget: f.budget.Load()}
+		},
+		Logger: logger,
 	})
 	f.content.Register(contentstore.Section{Prefix: "notes/", Verify: f.verify})
+	for _, section := range more {
+		f.content.Register(section)
+	}
 	var running sync.WaitGroup
 	running.Go(func() { f.content.Run(t.Context()) })
 	t.Cleanup(running.Wait)

@@ -5,6 +5,7 @@ import (
 	"context"
 	"io"
 	"strings"
+	"time"
 
 	"kiosc/cluster/blob"
 	"kiosc/cluster/fault"
@@ -38,19 +39,26 @@ func (s *Service) runVerification(ctx context.Context, run *attempt, t *tally) e
 	if h.err != nil {
 		return h.err
 	}
-	return s.verify(ctx, &guarded{s, h.place}, run.Input.Full, t)
+	return s.verify(ctx, &guarded{s, h.place}, t, depth{full: run.Input.Full})
 }
 
-// VerifyPresence checks that all content exists. It is a periodic task.
-func (s *Service) VerifyPresence(ctx context.Context) (msg.Text, error) {
+// VerifyNext checks that all content exists, and reads as much of it as the budget allows. It is a periodic task.
+func (s *Service) VerifyNext(ctx context.Context) (msg.Text, error) {
 	store, err := s.inUse(ctx)
 	if store == nil {
 		return summaryUnused, err
 	}
-	return "no problems found", s.verify(ctx, store, false, &tally{})
+	var t tally
+	if err := s.verify(ctx, store, &t, depth{slice: true}); err != nil {
+		return "", err
+	}
+	return msg.New("no problems found, %s read", msg.Bytes(t.get().Bytes)), nil
 }
 
-func (s *Service) verify(ctx context.Context, store blob.Store, full bool, t *tally) (err error) {
+// depth says whether a verification reads all data, the next slice of it, or none.
+type depth struct{ full, slice bool }
+
+func (s *Service) verify(ctx context.Context, store blob.Store, t *tally, d depth) error {
 	listed := 0 // bytes
 	report := func(problem msg.Text) {
 		t.update(func(r *result) {
@@ -60,16 +68,30 @@ func (s *Service) verify(ctx context.Context, store blob.Store, full bool, t *ta
 			}
 		})
 	}
+	level, err := s.cfg.Node.Store().FeatureLevel()
+	if err != nil {
+		return err
+	}
 	for _, section := range s.sections {
 		if section.Verify != nil {
-			err = cmp.Or(err, sectionError(section, section.Verify(ctx, counted{store, t}, full, report)))
+			err = cmp.Or(err, sectionError(section, section.Verify(ctx, counted{store, t}, d.full, report)))
 		}
+	}
+	done := state.ContentVerified{Read: d.full || d.slice}
+	if d.slice && level >= state.Level7 { // earlier levels cannot record the cursor
+		var failure error
+		done.Cursor, failure = s.scrub(ctx, counted{store, t}, report)
+		err = cmp.Or(err, failure)
+	}
+	if err = cmp.Or(err, ctx.Err()); err == nil && level >= state.Level7 { // an interrupted verification proves nothing
+		done.At = time.Now().UTC()
+		_, err = s.cfg.Node.Propose(ctx, &done)
 	}
 	if count := t.get().ProblemCount; err == nil && count > 0 {
 		return fault.New(fault.Unavailable, msg.New("Missing or damaged items in the content store: %d. "+
-			"\"kiosc store verify\" lists them.", count))
+			"\"kiosc store status\" shows what is still affected.", count))
 	}
-	return cmp.Or(err, ctx.Err()) // an interrupted verification proves nothing
+	return err
 }
 
 // counted adds reads to a tally.

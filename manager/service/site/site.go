@@ -28,6 +28,8 @@ type Config struct {
 	Rotations Rotations
 	Backups   Backups
 	Content   ContentStore
+	// Recovery is optional.
+	Recovery func(context.Context) (*Recovery, error)
 	// UnencryptedBackups may change at any time.
 	UnencryptedBackups func() BackupPolicy
 	// Settings are all of this manager as it was started.

@@ -50,7 +50,7 @@ func (s *Service) Store(ctx context.Context, a auth.Actor) (client.StoreStatus, 
 	if err := a.CheckAdmin(); err != nil {
 		return client.StoreStatus{}, err
 	}
-	return s.cfg.Content.Status(ctx)
+	return s.storeStatus(ctx, a)
 }
 
 // StoreJob returns the progress of a verification or migration, for administrators.
@@ -95,5 +95,5 @@ func (s *Service) ResetStore(ctx context.Context, a auth.Actor) (client.StoreSta
 	if err := s.cfg.Timeline.RecordReading(ctx, e); err != nil {
 		return client.StoreStatus{}, err
 	}
-	return s.cfg.Content.Status(ctx)
+	return s.storeStatus(ctx, a)
 }

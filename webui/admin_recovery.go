@@ -1,0 +1,36 @@
+package webui
+
+import (
+	"time"
+
+	"kiosc/cluster/msg"
+	"kiosc/manager/service/site"
+)
+
+// shownExceptions is how many exceptions the overview lists.
+const shownExceptions = 10
+
+// recoveryPanel is the overview's summary of what is recoverable.
+type recoveryPanel struct {
+	Summary    msg.Text
+	Exceptions []site.RecoveryException
+	More       int
+}
+
+func (p *overviewPage) addRecovery(r *site.Recovery) {
+	if r == nil {
+		return
+	}
+	shown := r.Exceptions[:min(len(r.Exceptions), shownExceptions)]
+	p.Recovery = &recoveryPanel{r.Summary(time.Now()), shown, len(r.Exceptions) - len(shown)}
+	if len(shown) > 0 {
+		p.Concerns = append(p.Concerns, concern{"Not everything is recoverable.", "#recovery"})
+	}
+	if r.Lost > 0 {
+		p.Concerns = append(p.Concerns, concern{msg.New("Volumes that are no longer on any Docker host: %d.", r.Lost),
+			adminVolumesPath})
+	}
+	if r.Conflicts > 0 {
+		p.Concerns = append(p.Concerns, concern{msg.New("Volumes with a conflict: %d.", r.Conflicts), adminVolumesPath})
+	}
+}
