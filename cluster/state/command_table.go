@@ -177,6 +177,7 @@ var commandTable = []commandRow{
 	row[OperationCancelRequested](281, 7, harmless),
 	row[OperationFinished](282, 7, harmless),
 	row[SnapshotsVerified](297, 7, harmless),
+	row[BlobsVerified](298, 7, harmless),
 	row[ContentVerified](299, 7, harmless),
 	row[DeploymentDraftSaved](300, 7, harmless),
 }

@@ -305,6 +305,10 @@ func (g *generator) relateContent(v any) {
 		*c = oci.BlobOf([]byte{byte(g.IntN(2))})
 	case *ImageUploadStarted:
 		c.Blobs = append(c.Blobs, oci.BlobOf([]byte{0}), oci.BlobOf([]byte{1}))
+	case *BlobsVerified:
+		digest := func() string { return oci.BlobOf([]byte{byte(g.IntN(3))}).Digest }
+		c.Missing, c.Corrupt = append(c.Missing, digest()), append(c.Corrupt, digest())
+		c.Intact = append(c.Intact, digest())
 	case *ImageBlobStored:
 		c.Project, _, _ = strings.Cut(g.anyKey(bucketBlobUploads), "\x00")
 	case *ArchivedImage:

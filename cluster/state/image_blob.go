@@ -45,7 +45,8 @@ var ErrNoUpload = fault.New(fault.Conflict, "The upload has expired or was never
 
 // ImageUploadStarted reserves the blobs of an image. If other uploads of the project exhaust its quota, it drops the
 // reservations of blobs that were not sent. The others take space in the store, so they count until they expire.
-// Applied, it returns a BlobUpload for each blob, which reveals nothing about other projects.
+// Applied, it returns a BlobUpload for each blob, which reveals nothing about other projects. A damaged blob is not
+// Stored in that result, so that the caller writes it again.
 type ImageUploadStarted struct {
 	Project, Name string
 	Blobs         []oci.Blob
@@ -68,13 +69,21 @@ func (c *ImageUploadStarted) apply(tx *Tx) (any, error) {
 	}
 	var list []BlobUpload
 	for _, b := range c.Blobs {
-		if c.At.Before(doomed.Until) && slices.Contains(doomed.Digests, b.Digest) {
+		mark, damaged, err := get[DamagedBlob](tx, bucketDamagedBlobs, []byte(b.Digest))
+		if err != nil {
+			return nil, err
+		}
+		if c.At.Before(doomed.Until) && slices.Contains(doomed.Digests, b.Digest) ||
+			damaged && c.At.Before(mark.CondemnedUntil) {
 			return nil, ErrCollecting
 		}
 		sent := slices.ContainsFunc(uploads, func(u BlobUpload) bool { return u.Blob == b && u.Stored })
 		list = append(list, BlobUpload{b, owned[b.Digest] == b || sent, c.At})
 		if err := tx.put(bucketBlobUploads, key(c.Project, b.Digest), list[len(list)-1]); err != nil {
 			return nil, err
+		}
+		if damaged {
+			list[len(list)-1].Stored = false
 		}
 	}
 	return list, nil
@@ -105,7 +114,7 @@ func (c *ImageUploadStarted) makeRoom(tx *Tx, uploads []BlobUpload) (err error) 
 }
 
 // ImageBlobStored records that a project has sent the content of a blob, even if another push has dropped its
-// reservation meanwhile.
+// reservation meanwhile. The content has replaced any damaged object.
 type ImageBlobStored struct {
 	Project string
 	Blob    oci.Blob
@@ -116,7 +125,8 @@ func (c *ImageBlobStored) apply(tx *Tx) (any, error) {
 	if _, ok, err := tx.Project(c.Project); err != nil || !ok || !c.Blob.Valid() {
 		return nil, cmp.Or[error](err, ErrNoUpload)
 	}
-	return nil, tx.put(bucketBlobUploads, key(c.Project, c.Blob.Digest), BlobUpload{c.Blob, true, c.At})
+	return nil, errors.Join(tx.clearDamage(c.Blob.Digest),
+		tx.put(bucketBlobUploads, key(c.Project, c.Blob.Digest), BlobUpload{c.Blob, true, c.At}))
 }
 
 // BlobUploads returns a project's reservations of some blobs, or ErrNoUpload. The blobs of its images need none.

@@ -29,6 +29,7 @@ var recordTypes = map[string]any{
 	"concerns":                   Concern{},
 	"container_records":          Container{},
 	"containers":                 FlatContainer{},
+	"damaged_blobs":              DamagedBlob{},
 	"data_given":                 nil,
 	"data_mounts":                DataMount{},
 	"definitions":                Revision{},

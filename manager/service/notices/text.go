@@ -113,6 +113,11 @@ func words(n *state.Notice, project string) (title, text msg.Text) {
 		return msg.New("Snapshots of a volume of %s are damaged", n.About), join(msg.Stored(n.Reason, n.ReasonMsg),
 			"If a Docker host still has the files, Kiosc stores them again automatically. Otherwise, contact an "+
 				"administrator.")
+	case state.NoticeImagesDamaged:
+		return msg.New("Stored images or code of %s are damaged", n.About), join(
+			"Some of the project's images or deployed files are missing or corrupt in the content store.",
+			"Kiosc automatically stores again what a Docker host still has. Until then, the affected images, apps and "+
+				"published versions show as unprotected, with the remedy.")
 	case state.NoticeSnapshotIncomplete:
 		return msg.New("A snapshot of a volume of %s is incomplete", n.About), join(msg.Stored(n.Reason, n.ReasonMsg),
 			"These files are not protected. The volume's page shows the paths and the causes.")
