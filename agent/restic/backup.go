@@ -59,7 +59,7 @@ func backup(conn *helper.Conn, args []string) error {
 			report = Report{Bytes: line.Done, TotalBytes: line.Total}
 		case line.Type == "summary":
 			report = Report{Files: line.TotalFiles, Bytes: line.TotalBytes, TotalBytes: line.TotalBytes}
-		case line.Type == "error" && changedSince(line.Item, began):
+		case line.Type == "error" && !isLasting(causeOf(line.Error)) && changedSince(line.Item, began):
 			volatile = true
 		case line.Type == "error" && line.During == "scan": // only the estimate; the backup reports the path again
 		case line.Type == "error":
@@ -107,6 +107,12 @@ func (o *omissions) String() string {
 		return strings.Join(o.named, ", ") + ", …"
 	}
 	return strings.Join(o.named, ", ")
+}
+
+// isLasting reports whether a cause is not explained by a concurrent change.
+func isLasting(cause string) bool {
+	return slices.ContainsFunc([]syscall.Errno{syscall.EIO, syscall.EACCES, syscall.EPERM, syscall.ENAMETOOLONG},
+		func(e syscall.Errno) bool { return e.Error() == cause })
 }
 
 // causeOf reads an error of restic's JSON output: a message since restic 0.17, and the fields of a Go error before.

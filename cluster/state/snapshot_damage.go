@@ -17,6 +17,9 @@ type RepairStep string
 const (
 	// RepairIndex removes lost data from the index. Until then, a new snapshot could refer to that data.
 	RepairIndex RepairStep = "index"
+	// RepairDeferred is RepairIndex for a repair that would make readable data unreadable. It waits until a Docker host
+	// can store the volume again.
+	RepairDeferred RepairStep = "deferred"
 	// RepairSnapshot reads the whole volume, and thus stores again what its host still has.
 	RepairSnapshot RepairStep = "snapshot"
 	// RepairCheck verifies that snapshot, and finds the earlier ones that it has made readable again.
@@ -25,6 +28,11 @@ const (
 
 // Damaged reports whether the last verification could not read the snapshot.
 func (s *Snapshot) Damaged() bool { return !s.DamagedAt.IsZero() }
+
+// IndexIsStale reports whether a new snapshot could refer to lost data.
+func (r *SnapshotRepository) IndexIsStale() bool {
+	return r.Repair == RepairIndex || r.Repair == RepairDeferred
+}
 
 // Unprotected reports whether damage affects, or may affect, the newest recovery point that the volume has had.
 func (r *SnapshotRepository) Unprotected() bool {
@@ -41,6 +49,8 @@ type SnapshotsVerified struct {
 	Unreadable []string `cbor:",omitempty"`
 	// Partial means that the index is not repaired yet, and that other snapshots may be unreadable, too.
 	Partial bool `cbor:",omitempty"`
+	// Deferred is Partial for a repair that waits for the volume's Docker host.
+	Deferred bool `cbor:",omitempty"`
 	// Unusable means that the repository cannot take another snapshot. The volume then gets a new one.
 	Unusable bool `cbor:",omitempty"`
 	At       time.Time
@@ -58,16 +68,18 @@ func (c *SnapshotsVerified) apply(tx *Tx) (any, error) {
 	if err != nil {
 		return nil, err
 	}
+	if err := r.updateRecoveryPoint(tx, !r.SkippedPoint.IsZero()); err != nil {
+		return nil, err
+	}
 	switch r.Damage = msg.Truncate(c.Damage, maxSnapshotFailure); {
+	case c.Deferred:
+		r.Repair = RepairDeferred
 	case c.Partial:
 		r.Repair = RepairIndex
-	case c.Damage != "" && (marked > 0 || r.Repair == RepairIndex || r.Repair == RepairSnapshot):
+	case !r.SkippedPoint.IsZero() || c.Damage != "" && (marked > 0 || r.Repair != "" && r.Repair != RepairCheck):
 		r.Repair = RepairSnapshot
 	default:
 		r.Repair = ""
-	}
-	if err := r.updateRecoveryPoint(tx, !r.SkippedPoint.IsZero()); err != nil {
-		return nil, err
 	}
 	if marked > 0 {
 		err = r.announceDamage(tx, marked, c.At)
@@ -93,7 +105,7 @@ func (c *SnapshotsVerified) mark(tx *Tx) (marked int, err error) {
 			if s.DamagedAt = c.At; s.ExpiredAt.IsZero() {
 				marked++
 			}
-		case !unreadable[s.ID] && s.Damaged() && !c.Partial:
+		case !unreadable[s.ID] && s.Damaged() && !c.Partial && !c.Deferred:
 			s.DamagedAt = time.Time{}
 		default:
 			continue

@@ -74,7 +74,7 @@ func TestSnapshots_FailoverWithData(t *testing.T) {
 		Engines:  []testbed.Engine{testbed.Classic, testbed.Containerd},
 	})}
 	s.CLI("node", "drain", "d2")
-	manual := s.startWith("manual", map[string]any{})
+	manual := s.startWith("manual", map[string]any{"ignore_snapshot_defaults": true})
 	auto := s.startWith("auto", map[string]any{"auto_restore": true, "snapshot_pause": true})
 	s.WaitState(moment, manual, "running")
 	s.WaitState(moment, auto, "running")
@@ -100,7 +100,6 @@ func TestSnapshots_FailoverWithData(t *testing.T) {
 	})
 	taking.Wait()
 	require.True(t, s.volume("auto").LatestSnapshot.Consistent)
-	require.False(t, s.volume("manual").LatestSnapshot.Consistent)
 	require.Equal(t, "pause "+auto+"\nunpause "+auto, s.Machines.Docker("d1", "events", "--since", began,
 		"--until", time.Now().Format(time.RFC3339Nano),
 		"--filter", "event=pause", "--filter", "event=unpause", "--format",

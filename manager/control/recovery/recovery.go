@@ -74,7 +74,7 @@ func (r *Reporter) Report(ctx context.Context) (*site.Recovery, error) {
 		record, err2 := tx.ContentStore()
 		cluster, _, err3 := tx.Cluster()
 		out.VerifiedAt, out.ReadAt = verification.At, verification.ReadAt
-		if record.ID != "" {
+		if record.ID != "" && tx.FeatureLevel() >= state.Level7 { // earlier levels record no verification
 			unverifiedSince = slices.MaxFunc([]time.Time{verification.At, record.RestoredAt, cluster.CreatedAt},
 				time.Time.Compare)
 		}

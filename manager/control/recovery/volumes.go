@@ -72,6 +72,9 @@ func (a *assessment) addTo(tx *state.Tx, out *site.Recovery) error {
 		if changed || inUse && point.After(behind) {
 			behind = point
 		}
+		if r.Damage != "" && tx.FeatureLevel() < state.Level7 { // which does not mark the affected snapshots
+			r.Repair = state.RepairIndex
+		}
 		if problem, remedy := a.judge(&v, &r, behind); problem != "" {
 			project, _, err := tx.Project(v.Project)
 			if err != nil {

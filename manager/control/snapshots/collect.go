@@ -98,7 +98,8 @@ func (l *leadership) collectIn(ctx context.Context, repo *repository) error {
 			return err
 		}
 	}
-	if len(c.Removed) == 0 && r.Damage != "" && l.cfg.Operations.Recorded() { // it has just been verified
+	if r.IndexIsStale() || slices.ContainsFunc(stored, func(s state.Snapshot) bool { return s.Damaged() }) {
+		// restic prunes only an intact repository.
 		return l.describe(ctx, repo)
 	}
 	urgent := freed > r.RecoveryPoint.Bytes/4 || r.Failure.Count > 0 || r.Damage != ""
@@ -131,7 +132,7 @@ func (l *leadership) prune(ctx context.Context, repo *repository) error {
 	err := l.check(ctx, repo, true)
 	switch {
 	case isDamage(err) && l.cfg.Operations.Recorded():
-		return l.repair(ctx, repo, err)
+		return l.repair(ctx, repo, repairOptions{cause: err})
 	case isDamage(err):
 		c.Damage, err = msg.OfError(userError(err)), nil
 	case err == nil:

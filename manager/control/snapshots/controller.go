@@ -146,8 +146,11 @@ func (c *Controller) Interval() time.Duration {
 	return c.settings().Interval
 }
 
-// AutoRestore reports whether the site's default is to restore volumes whose Docker host is down.
-func (c *Controller) AutoRestore() bool { return c.settings().AutoRestore }
+// AutoRestore reports whether the site's default is to restore volumes whose Docker host is down. Defaults
+// apply only from feature level 7, because containers cannot ignore them below it.
+func (c *Controller) AutoRestore() bool {
+	return c.settings().AutoRestore && c.cfg.Operations.Recorded()
+}
 
 // Warnings are this manager's, for administrators. The content store reports its own.
 func (c *Controller) Warnings() []msg.Text {

@@ -98,7 +98,8 @@ func (l *leadership) startFinalSnapshots(next time.Time) (time.Time, error) {
 
 // saved reports whether the recovery point has all files of a deleted volume.
 func (u *usage) saved() bool {
-	return unchanged(&u.record, u.source) && !u.record.RecoveryPoint.Incomplete() && !u.record.Unprotected()
+	return unchanged(&u.record, u.source) && !u.record.RecoveryPoint.Incomplete() && !u.record.Unprotected() &&
+		!u.record.IndexIsStale()
 }
 
 // finalDue returns the earliest time for the next attempt.

@@ -3,7 +3,6 @@ package snapshots
 import (
 	"context"
 	"errors"
-	"path"
 	"slices"
 	"strings"
 	"time"
@@ -14,23 +13,18 @@ import (
 	"kiosc/cluster/state"
 )
 
-const (
-	// damagedSuffix marks a file that was moved to the directory of the receipts, where restic does not see it.
-	damagedSuffix = ".damaged"
-	// repairRetry is the wait after a repair has failed, for example in a full store.
-	repairRetry = 5 * time.Minute
-	// sampleEvery is the time between two looks for vanished snapshots.
-	sampleEvery = time.Minute
-)
+// sampleEvery is the time between two looks for vanished snapshots.
+const sampleEvery = time.Minute
 
-func isDamage(err error) bool { return errors.As(err, new(*repositoryError)) }
+// repairRetries are the waits after failed repairs, for example in a full store. Each reads the whole repository.
+var repairRetries = backoff.Policy{First: time.Minute, Max: 6 * time.Hour, Factor: 4}
 
 // repairs continues the repairs that were interrupted, verifies those that are complete, and looks for vanished
 // snapshots.
 func (l *leadership) repairs() {
 	changed, stop := l.store.Watch(state.TopicSnapshots)
 	defer stop()
-	for sampled := time.Now(); l.ctx.Err() == nil; {
+	for sampled, failures := time.Now(), 0; l.ctx.Err() == nil; {
 		began := time.Now()
 		var all []state.SnapshotRepository
 		err := l.store.View(func(tx *state.Tx) (err error) {
@@ -49,9 +43,11 @@ func (l *leadership) repairs() {
 		}
 		if err != nil && l.ctx.Err() == nil {
 			l.cfg.Logger.Warn("damaged snapshots cannot be repaired; retrying", "error", err)
-			_ = backoff.Sleep(l.ctx, repairRetry)
+			failures++
+			_ = backoff.Sleep(l.ctx, repairRetries.Delay(failures))
 			continue
 		}
+		failures = 0
 		_ = backoff.Sleep(l.ctx, gap)
 		select {
 		case <-changed:
@@ -69,193 +65,142 @@ func (l *leadership) continueRepair(ctx context.Context, repo *repository) error
 	if r, _, err := l.recordOf(repo); err != nil || !needsVerification(&r) {
 		return err
 	}
-	return l.repair(ctx, repo, nil)
+	return l.repair(ctx, repo, repairOptions{})
 }
 
-// repair makes a repository safe for new snapshots, and records which of its snapshots can be read. cause is the damage
-// that was just found, or nil to verify known damage again. It fails only if it cannot finish. The caller holds the
-// claim.
-func (l *leadership) repair(ctx context.Context, repo *repository, cause error) error {
+// repairOptions say why a repository is repaired. The zero value verifies known damage again.
+type repairOptions struct {
+	// cause is damage that was just found.
+	cause error
+	// full compares the hashes of all files, even if the damage is known.
+	full bool
+	// now means that a snapshot follows, so nothing may be deferred.
+	now bool
+}
+
+// repairRun is one attempt to repair a repository.
+type repairRun struct {
+	*leadership
+	repairOptions
+	repo      *repository
+	before    state.SnapshotRepository
+	snapshots []state.Snapshot
+}
+
+// repair makes a repository safe for new snapshots, and records which of its snapshots can be read. It fails only if it
+// cannot finish. The caller holds the claim.
+func (l *leadership) repair(ctx context.Context, repo *repository, o repairOptions) error {
 	r, recorded, err := l.recordOf(repo)
 	if err != nil || r.ID == "" || !l.cfg.Operations.Recorded() {
 		return err
 	}
+	run := repairRun{l, o, repo, r, recorded}
 	damage := r.Damage
-	if cause != nil {
-		damage = msg.OfError(userError(cause))
-	}
-	record := func(c state.SnapshotsVerified) error {
-		c.Volume, c.Repository, c.At = r.Volume, r.ID, time.Now().UTC()
-		_, err := l.cfg.Node.Propose(ctx, &c)
-		return err
-	}
-	if r.Damage == "" { // the repair can take hours, and can be interrupted
-		if err := record(state.SnapshotsVerified{Damage: damage, Partial: true}); err != nil {
+	if o.cause != nil { // the repair can take hours, and can be interrupted
+		damage = msg.OfError(userError(o.cause))
+		if err := run.record(ctx, state.SnapshotsVerified{Damage: damage, Partial: true}); err != nil {
 			return err
 		}
 	}
-	found, err := repo.repair(ctx, recorded)
+	found, err := run.examine(ctx)
 	if err != nil {
 		// A store that rejects writes can still serve a failover.
 		newest, unknown := repo.unreadable(ctx, recorded, true, dumpArgs)
 		if unknown == nil && len(newest) > 0 {
-			unknown = record(state.SnapshotsVerified{Damage: damage, Unreadable: newest, Partial: true})
+			unknown = run.record(ctx, state.SnapshotsVerified{Damage: damage, Unreadable: newest, Partial: true})
 		}
 		return errors.Join(err, unknown)
 	}
-	if r.Repair == state.RepairCheck && slices.Contains(found.Unreadable, r.RecoveryPoint.ID) {
+	if r.Repair == state.RepairCheck && slices.Contains(found.Unreadable, r.RecoveryPoint.ID) && run.canStoreAgain() {
 		found.Unusable = true // another attempt would reuse the same data
 	}
 	if found.Damage != "" {
 		l.cfg.Logger.Warn("snapshots are damaged", "project", r.Volume.Project, "volume", r.Volume.Name,
 			"unreadable", len(found.Unreadable), "error", found.Damage.String())
 	}
-	return record(found)
+	return run.record(ctx, found)
 }
 
-// repair sets corrupt files aside, rebuilds the index, and returns the damage that remains.
-func (r *repository) repair(ctx context.Context, recorded []state.Snapshot) (found state.SnapshotsVerified, err error) {
-	if err := r.setAsideCorrupt(ctx); err != nil {
-		return found, err
-	}
-	if err := r.checkKeys(ctx); isDamage(err) {
-		for _, s := range recorded {
-			found.Unreadable = append(found.Unreadable, s.ID)
-		}
-		found.Damage = msg.OfError(userError(err))
-		files, err := r.list(ctx, dataFiles)
-		found.Unusable = len(files) > 0 // otherwise, the next snapshot initializes it again
-		return found, err
+func (r *repairRun) record(ctx context.Context, c state.SnapshotsVerified) error {
+	c.Volume, c.Repository, c.At = r.repo.volume, r.repo.id, time.Now().UTC()
+	_, err := r.cfg.Node.Propose(ctx, &c)
+	return err
+}
+
+// canStoreAgain reports whether a Docker host has the volume's files, and could take their snapshot now.
+func (r *repairRun) canStoreAgain() bool {
+	u, err := r.usageOf(&r.before)
+	return err == nil && r.reachable(u.source.Node) &&
+		(r.now || !u.record.Substitute && r.OffOn(u.source.Node) == nil)
+}
+
+// examine returns the damage that remains after the repairs that are possible now.
+func (r *repairRun) examine(ctx context.Context) (found state.SnapshotsVerified, err error) {
+	if err := r.repo.checkKeys(ctx); isDamage(err) {
+		return r.giveUp(ctx, err)
 	} else if err != nil {
 		return found, err
 	}
-	if err = r.restic(ctx, fullAccess, "rebuild-index"); isDamage(err) {
-		err = r.restic(ctx, fullAccess, "repair", "index") // its name since restic 0.16
+	if r.cause != nil || r.full || r.before.IndexIsStale() {
+		if found, err = r.removeCorrupt(ctx); err != nil || found.Damage != "" {
+			return found, err
+		}
+	}
+	if err = r.repo.restic(ctx, fullAccess, "rebuild-index"); isDamage(err) {
+		err = r.repo.restic(ctx, fullAccess, "repair", "index") // its name since restic 0.16
 	}
 	if err != nil {
 		return found, err
 	}
-	test, damage := statsArgs, r.restic(ctx, readOnly, "check")
+	test, damage := statsArgs, r.repo.inspect(ctx, "check")
 	if damage == nil { // a host can upload a pack whose hash is right and whose content is not
-		test, damage = dumpArgs, r.restic(ctx, readOnly, "check", "--read-data")
+		test, damage = dumpArgs, r.repo.inspect(ctx, "check", "--read-data")
 	}
 	if damage == nil {
-		test, damage = nil, r.checkPresent(ctx, recorded)
+		test, damage = nil, r.repo.checkPresent(ctx, r.snapshots)
 	}
 	if !isDamage(damage) {
 		return found, damage
 	}
 	found.Damage = msg.OfError(userError(damage))
-	found.Unreadable, err = r.unreadable(ctx, recorded, false, test)
+	found.Unreadable, err = r.repo.unreadable(ctx, r.snapshots, false, test)
 	return found, err
 }
 
-// checkKeys returns a *repositoryError only if the repository can certainly not be opened, and not if this manager's
-// restic is at fault.
-func (r *repository) checkKeys(ctx context.Context) error {
-	if exists, err := r.has(ctx, r.key("", configFile)); err != nil {
-		return err
-	} else if !exists {
-		return errMissing(r.key("", configFile))
+// giveUp describes a repository that cannot be opened. It is initialized again only if nothing of it could return from
+// a copy of the store, because two master keys would then mix.
+func (r *repairRun) giveUp(ctx context.Context, damage error) (found state.SnapshotsVerified, _ error) {
+	for _, s := range r.snapshots {
+		found.Unreadable = append(found.Unreadable, s.ID)
 	}
-	err := r.restic(ctx, readOnly, "cat", "config")
-	if !isDamage(err) {
-		return err
-	}
-	for _, sign := range []string{"ciphertext verification failed", "wrong password or no key found", "too short"} {
-		if strings.Contains(err.Error(), sign) {
-			return err
-		}
-	}
-	return msg.Error(msg.OfError(err))
+	files, err := r.repo.list(ctx, dataFiles)
+	found.Damage, found.Deferred = msg.OfError(userError(damage)), !r.canStoreAgain()
+	found.Unusable = !found.Deferred && len(files)+len(r.snapshots) > 0
+	return found, err
 }
 
-// checkPresent returns a *repositoryError if a snapshot that should exist has no file.
-func (r *repository) checkPresent(ctx context.Context, recorded []state.Snapshot) error {
-	files, err := r.ids(ctx, snapshotFiles)
-	if err != nil {
-		return err
+// removeCorrupt sets the corrupt files aside, or else returns why the repair ends here. A corrupt pack has intact data,
+// too, so it stays until the volume can be stored again. A file that the disk cannot read is never removed, because the
+// error may be temporary.
+func (r *repairRun) removeCorrupt(ctx context.Context) (found state.SnapshotsVerified, _ error) {
+	corrupt, failing, err := r.repo.findCorrupt(ctx)
+	if err != nil || len(corrupt)+len(failing) == 0 {
+		return found, err
 	}
-	for _, s := range recorded {
-		if !files[s.ID] && s.ExpiredAt.IsZero() {
-			return errMissing(r.key(snapshotFiles, s.ID))
+	damage := msg.OfError(userError(errCorrupt(slices.Concat(failing, corrupt)[0].Key)))
+	hasPack := slices.ContainsFunc(corrupt, func(f blob.Info) bool {
+		return strings.HasPrefix(f.Key, r.repo.prefix()+dataFiles)
+	})
+	if possible := r.canStoreAgain(); len(failing) > 0 || hasPack && !possible {
+		found = state.SnapshotsVerified{Damage: damage, Deferred: true, Unusable: possible}
+		found.Unreadable, err = r.repo.unreadable(ctx, r.snapshots, true, dumpArgs)
+		return found, err
+	}
+	err = r.record(ctx, state.SnapshotsVerified{Damage: damage, Partial: true})
+	for _, f := range corrupt {
+		if err == nil {
+			err = r.repo.setAside(ctx, f)
 		}
 	}
-	return nil
-}
-
-// statsArgs look up all data of a snapshot in the index, which must be repaired. dumpArgs read that data.
-func statsArgs(id string) []string { return []string{"stats", "--mode", "raw-data", id} }
-func dumpArgs(id string) []string  { return []string{"dump", id, "/"} }
-
-// unreadable returns the snapshots that are missing, or for which restic fails with the arguments of test, which is
-// optional. If newestOnly is set, it stops at the first snapshot that could be a recovery point.
-func (r *repository) unreadable(ctx context.Context, recorded []state.Snapshot, newestOnly bool,
-	test func(id string) []string) (ids []string, err error) {
-	files, err := r.ids(ctx, snapshotFiles)
-	if err != nil {
-		return nil, err
-	}
-	for _, s := range recorded {
-		err = nil
-		if files[s.ID] && test != nil {
-			err = r.restic(ctx, readOnly, test(s.ID)...)
-		}
-		switch {
-		case !files[s.ID] || isDamage(err):
-			ids = append(ids, s.ID)
-		case err != nil:
-			return nil, err
-		case newestOnly && s.Reason != state.SnapshotSafety:
-			return ids, nil
-		}
-	}
-	return ids, nil
-}
-
-// setAsideCorrupt moves the files whose content does not match their names out of restic's sight. restic would
-// otherwise reuse their data. They are kept, because most of a pack's content may be intact.
-func (r *repository) setAsideCorrupt(ctx context.Context) error {
-	for _, dir := range []string{keyFiles, snapshotFiles, indexFiles, dataFiles} {
-		files, err := r.list(ctx, dir)
-		if err != nil {
-			return err
-		}
-		for _, f := range files {
-			if !fileName.MatchString(path.Base(f.Key)) {
-				continue
-			}
-			corrupt, err := blob.IsCorrupt(ctx, r.store, f.Key)
-			if corrupt {
-				err = r.setAside(ctx, dir, f)
-			}
-			if err != nil {
-				return err
-			}
-		}
-	}
-	return nil
-}
-
-func (r *repository) setAside(ctx context.Context, dir string, f blob.Info) error {
-	content, err := r.store.Get(ctx, f.Key, 0, -1)
-	if err != nil {
-		return err
-	}
-	defer content.Close()
-	if err := r.store.Put(ctx, r.key(receiptFiles, dir+"-"+path.Base(f.Key)+damagedSuffix), content, f.Size); err != nil {
-		return err
-	}
-	return r.store.Delete(ctx, f.Key)
-}
-
-// removeSetAside removes the corrupt files of a repository that is intact again.
-func (r *repository) removeSetAside(ctx context.Context) error {
-	files, err := r.list(ctx, receiptFiles)
-	for _, f := range files {
-		if err == nil && strings.HasSuffix(f.Key, damagedSuffix) {
-			err = r.store.Delete(ctx, f.Key)
-		}
-	}
-	return err
+	return found, err
 }

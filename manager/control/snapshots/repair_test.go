@@ -131,11 +131,12 @@ func TestDamage_OfACorruptPackIsFoundByARestore(t *testing.T) {
 
 	require.ErrorContains(t, v.restore(second), "is corrupt")
 	require.Equal(t, first.ID, v.record(v.ref).RecoveryPoint.ID, "the next attempt of a failover uses it")
-	require.FileExists(t, filepath.Join(v.dirOf(v.ref, first.Repository), "kiosc", "data-"+filepath.Base(pack)+".damaged"))
+	require.FileExists(t, pack, "its intact data may be the only copy")
 
 	require.NoError(t, os.Remove(filepath.Join(v.source, "two")))
 	v.requireRepair(state.SnapshotRepair)
 	require.Equal(t, []string{second.ID}, v.damaged(v.ref), "its data is gone")
+	require.FileExists(t, filepath.Join(v.dirOf(v.ref, first.Repository), "kiosc", "data-"+filepath.Base(pack)+".damaged"))
 }
 
 func TestDamage_OfAVanishedSnapshotIsReportedUntilItReturns(t *testing.T) {
@@ -165,11 +166,23 @@ func TestDamage_OfAVanishedSnapshotIsReportedUntilItReturns(t *testing.T) {
 func TestDamage_OfTheKeyStartsANewRepository(t *testing.T) {
 	v := newRealVolume(t)
 	s, _ := v.add("one")
+	v.unreachable.Store(true)
 	require.NoError(t, os.RemoveAll(filepath.Join(v.dirOf(v.ref, s.Repository), "keys")))
 	require.Len(t, v.verify(false), 1)
+	require.Equal(t, s.Repository, v.record(v.ref).ID, "a lost volume without a repository would start empty")
 	v.requireRepair(state.SnapshotRestored)
 	require.NotEqual(t, s.Repository, v.record(v.ref).ID)
 	require.True(t, query(v.fixture, (*state.Tx).SnapshotsIn, s.Repository)[0].Damaged())
+}
+
+func TestDamage_NamesNoFileOfAPersonalVolume(t *testing.T) {
+	v := newRealVolume(t)
+	v.ref = v.Volume("home-" + v.Users["guest"])
+	_, pack := v.add("diagnosis")
+	v.unreachable.Store(true)
+	require.NoError(t, os.Remove(pack))
+	require.Contains(t, v.verify(false)[0], "personal volume")
+	require.Contains(t, v.record(v.ref).Damage.String(), "personal volume")
 }
 
 func TestDamage_IsRepairedBeforeTheNextSnapshot(t *testing.T) {

@@ -41,6 +41,8 @@ type repository struct {
 	volume   state.VolumeRef
 	id       string
 	password string
+	// private means that the names of its files are not for administrators.
+	private bool
 }
 
 // descriptor says whose volume a repository belongs to, for adoption and for people who use plain restic.
@@ -82,7 +84,8 @@ func (c *Controller) open(r *state.SnapshotRepository) (*repository, error) {
 		return nil, err
 	}
 	password, err := Password(r.ID, c.cfg.Content.Key)
-	return &repository{fenced{store, c.cfg.Node.VerifyLeader}, r.Volume, r.ID, password}, err
+	private := r.Owner != "" || c.store.MayBePersonal(r.Volume)
+	return &repository{fenced{store, c.cfg.Node.VerifyLeader}, r.Volume, r.ID, password, private}, err
 }
 
 func (r *repository) prefix() string {

@@ -52,7 +52,7 @@ func (l *leadership) noteDamage(ctx context.Context, s *state.Snapshot, failure 
 	switch {
 	case err != nil:
 	case isDamage(failure):
-		err = l.repair(ctx, repo, failure)
+		err = l.repair(ctx, repo, repairOptions{cause: failure})
 	default:
 		err = l.repairIfDamaged(ctx, repo)
 	}
@@ -89,7 +89,7 @@ func (c *Controller) restore(ctx context.Context, s state.Snapshot, node string,
 		return err
 	}
 	// The host's word is no evidence of damage, and its failure can have other causes.
-	if damage := repo.checkKeys(ctx); isDamage(damage) {
+	if damage := repo.inspect(ctx, statsArgs(s.ID)...); isDamage(damage) {
 		return damage
 	}
 	for key := range server.served {

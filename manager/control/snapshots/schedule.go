@@ -105,7 +105,7 @@ func (l *leadership) candidates(scheduled bool) (list []candidate, err error) {
 			}
 			c.record.Volume = v.VolumeRef
 			switch {
-			case c.record.Repair == state.RepairSnapshot:
+			case c.record.Repair == state.RepairSnapshot || c.record.Repair == state.RepairDeferred:
 				c.urgent = state.SnapshotRepair
 			case v.AwaitsSnapshot:
 				c.urgent = state.SnapshotRestored

@@ -75,7 +75,7 @@ type server struct {
 	stored   bool   // that upload has succeeded
 	added    int64
 	read     int64
-	served   map[string]bool // keys of the files that have been read
+	served   map[string]bool // keys of the files that have been requested
 }
 
 func newServer(repo *repository, a access) *server {
@@ -169,6 +169,9 @@ func (s *server) get(w http.ResponseWriter, r *http.Request, dir, name string) e
 	if err != nil {
 		return err
 	}
+	s.mu.Lock()
+	s.served[key] = true
+	s.mu.Unlock()
 	from, length, code := int64(0), info.Size, http.StatusOK
 	if header := r.Header.Get("Range"); header != "" {
 		match := byteRange.FindStringSubmatch(header)
@@ -195,7 +198,6 @@ func (s *server) get(w http.ResponseWriter, r *http.Request, dir, name string) e
 	n, _ := io.Copy(w, content) // the client notices a short response, and retries
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.served[key] = true
 	if s.read += n; s.sent != nil {
 		s.sent(s.read)
 	}

@@ -110,12 +110,9 @@ func (l *leadership) take(ctx context.Context, run *snapshotRun, r state.Snapsho
 	if before.record.Substitute && s.Reason != state.SnapshotManual {
 		s.Reason = state.SnapshotSafety // as the state records it, so that the receipt agrees
 	}
-	if before.record.Repair == state.RepairIndex {
-		if err := l.repair(ctx, repo, nil); err != nil {
+	if before.record.IndexIsStale() {
+		if before.record, err = l.repairFirst(ctx, repo); err != nil {
 			return l.noteFailure(ctx, &r, before.source, userError(err))
-		}
-		if before, err = l.usageOf(&r); err != nil {
-			return err
 		}
 	}
 	server := newServer(repo, appendOnly)
@@ -140,6 +137,18 @@ func (l *leadership) take(ctx context.Context, run *snapshotRun, r state.Snapsho
 		l.cfg.Logger.Warn("garbage collection must complete a snapshot", "volume", r.Volume.Name, "error", err)
 	}
 	return nil
+}
+
+// repairFirst makes a damaged repository ready for a snapshot, and returns its new record.
+func (l *leadership) repairFirst(ctx context.Context, repo *repository) (state.SnapshotRepository, error) {
+	if err := l.repair(ctx, repo, repairOptions{now: true}); err != nil {
+		return state.SnapshotRepository{}, err
+	}
+	u, err := l.usageOf(&state.SnapshotRepository{ID: repo.id, Volume: repo.volume})
+	if err != nil || u.record.IndexIsStale() {
+		return u.record, fault.New(fault.Unavailable, "The volume's snapshots are being repaired. Try again later.")
+	}
+	return u.record, nil
 }
 
 // backUp runs restic on the host, and completes s. A first pass keeps a pause short, because the second one reads only
@@ -193,7 +202,7 @@ func (l *leadership) backUp(ctx context.Context, run *snapshotRun, server *serve
 		return err
 	case pause:
 		job.Pause = maxPause
-	case u.inUse && !s.Consistent && !u.optedOut && l.settings().Pause:
+	case u.inUse && !s.Consistent && !u.optedOut && l.settings().Pause && l.cfg.Operations.Recorded():
 		job.Pause = maxDefaultPause
 	default:
 		return nil

@@ -3,6 +3,7 @@ package snapshots
 import (
 	"cmp"
 	"context"
+	"slices"
 
 	"kiosc/cluster/blob"
 	"kiosc/cluster/msg"
@@ -48,12 +49,8 @@ func (c *Controller) Corrupt(ctx context.Context, _ blob.Store, key string) erro
 		return err
 	}
 	return userError(l.maintain(ctx, &r, func(ctx context.Context, repo *repository) error {
-		return l.repair(ctx, repo, errCorrupt(key))
+		return l.repair(ctx, repo, repairOptions{cause: errCorrupt(key)})
 	}))
-}
-
-func errCorrupt(key string) error {
-	return &repositoryError{msg.New("the file %s in the content store is corrupt", key)}
 }
 
 // verify returns the damage of one repository, even if the repair fails or leaves none.
@@ -63,14 +60,14 @@ func (l *leadership) verify(ctx context.Context, repo *repository, full bool) (m
 		return "", err
 	}
 	if r.Damage != "" && l.cfg.Operations.Recorded() {
-		failure := l.repair(ctx, repo, nil)
+		failure := l.repair(ctx, repo, repairOptions{full: full})
 		r, _, err = l.recordOf(repo)
 		return r.Damage, cmp.Or(failure, err)
 	}
 	if err = l.check(ctx, repo, full); !isDamage(err) {
 		return "", err
 	}
-	return msg.OfError(userError(err)), l.repair(ctx, repo, err)
+	return msg.OfError(userError(err)), l.repair(ctx, repo, repairOptions{cause: err})
 }
 
 func (l *leadership) check(ctx context.Context, repo *repository, full bool) error {
@@ -82,12 +79,12 @@ func (l *leadership) check(ctx context.Context, repo *repository, full bool) err
 		return err
 	}
 	if full {
-		return repo.restic(ctx, readOnly, "check", "--read-data")
+		return repo.inspect(ctx, "check", "--read-data")
 	}
-	return repo.restic(ctx, readOnly, "check")
+	return repo.inspect(ctx, "check")
 }
 
-// repairIfDamaged finds snapshots that have vanished, and verifies known damage again, before retention relies on them.
+// repairIfDamaged finds the snapshots that have vanished, before retention relies on them.
 func (l *leadership) repairIfDamaged(ctx context.Context, repo *repository) error {
 	var adopting bool
 	if err := l.store.View(func(tx *state.Tx) error {
@@ -99,12 +96,13 @@ func (l *leadership) repairIfDamaged(ctx context.Context, repo *repository) erro
 	if adopting || !l.cfg.Operations.Recorded() {
 		return l.dropVanished(ctx, repo)
 	}
-	r, recorded, err := l.recordOf(repo)
+	_, recorded, err := l.recordOf(repo)
 	if err != nil {
 		return err
 	}
-	if err = repo.checkPresent(ctx, recorded); isDamage(err) || err == nil && r.Damage != "" {
-		return l.repair(ctx, repo, err)
+	unmarked := slices.DeleteFunc(recorded, func(s state.Snapshot) bool { return s.Damaged() })
+	if err = repo.checkPresent(ctx, unmarked); isDamage(err) {
+		return l.repair(ctx, repo, repairOptions{cause: err})
 	}
 	return err
 }

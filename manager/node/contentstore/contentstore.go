@@ -143,8 +143,8 @@ type Section struct {
 	// Verify checks that the content which the state refers to exists, and reads all of it if full is set. It reports
 	// each damaged or missing item, and returns an error only if it cannot continue. It runs on the leader.
 	Verify func(ctx context.Context, store blob.Store, full bool, report func(problem msg.Text)) error
-	// Corrupt handles an object whose content differs from the SHA-256 that ends its key. It runs on the leader. The
-	// scheduled verification reads only the sections that have it.
+	// Corrupt handles an object whose content differs from the SHA-256 that ends its key, or that the disk cannot
+	// read. It runs on the leader. The scheduled verification reads only the sections that have it.
 	Corrupt func(ctx context.Context, store blob.Store, key string) error
 	// Collect deletes the content that neither the state nor the retention needs. It runs on the leader.
 	Collect func(ctx context.Context, store blob.Store, keep Retention) error

@@ -8,6 +8,7 @@ import (
 	"math"
 	"path"
 	"strconv"
+	"syscall"
 
 	"kiosc/cluster/blob"
 	"kiosc/cluster/msg"
@@ -58,7 +59,7 @@ func (s *Service) scrub(ctx context.Context, store blob.Store, report func(msg.T
 }
 
 func scrubSection(ctx context.Context, store blob.Store, section Section, from, to uint64,
-	report func(msg.Text)) (first error) {
+	report func(msg.Text)) error {
 	var keys []string
 	if err := store.List(ctx, section.Prefix, func(object blob.Info) error {
 		if name := path.Base(object.Key); blob.IsHash(name) {
@@ -72,13 +73,19 @@ func scrubSection(ctx context.Context, store blob.Store, section Section, from, 
 	}
 	for _, key := range keys {
 		corrupt, err := blob.IsCorrupt(ctx, store, key)
-		if err != nil && !errors.Is(err, fs.ErrNotExist) { // it may have been collected or repaired meanwhile
+		switch {
+		case errors.Is(err, syscall.EIO): // one bad sector must not keep the cursor from advancing
+			report(msg.New("The object %s cannot be read: %s", key, syscall.EIO.Error()))
+		case err != nil && !errors.Is(err, fs.ErrNotExist): // it may have been collected or repaired meanwhile
 			return err
-		}
-		if corrupt {
+		case corrupt:
 			report(msg.New("The object %s is corrupt.", key))
-			first = cmp.Or(first, section.Corrupt(ctx, store, key))
+		default:
+			continue
+		}
+		if err := section.Corrupt(ctx, store, key); err != nil {
+			report(msg.New("The object %s could not be repaired: %s", key, msg.OfError(err)))
 		}
 	}
-	return first
+	return nil
 }
