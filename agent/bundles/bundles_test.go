@@ -9,6 +9,7 @@ import (
 	"net"
 	"os"
 	"path/filepath"
+	"strings"
 	"sync"
 	"testing"
 	"time"
@@ -202,4 +203,20 @@ func TestRewrite_DropsPrivilegesAndAvoidsMounts(t *testing.T) {
 		}
 	}
 	require.Equal(t, []string{"app/", "app/tool", "app/database"}, names)
+}
+
+func TestCache_ReturnsOnlyIntactPartsOfTheProject(t *testing.T) {
+	m := newManager(t)
+	part := strings.Repeat("x", 71) // the length that run reads
+	b := m.bundle(part)
+	m.load("p", b)
+	streams := func(project string) int {
+		opened, err := m.run(transfer.SaveBundlePart{Project: project, Part: b.Parts[0]}, nil)
+		require.NoError(t, err)
+		return len(opened)
+	}
+	require.Equal(t, 1, streams("p"))
+	require.Zero(t, streams("other"))
+	require.NoError(t, os.WriteFile(m.file("p", part), []byte(strings.ToUpper(part)), 0o600))
+	require.Zero(t, streams("p"))
 }

@@ -66,6 +66,7 @@ func New(dir string, e *engine.Engine, logger *slog.Logger) *Cache {
 // Register adds the handlers.
 func (c *Cache) Register(h transfer.Handlers) {
 	transfer.Handle(h, c.load)
+	transfer.Handle(h, c.savePart)
 	transfer.Handle(h, c.prune)
 }
 

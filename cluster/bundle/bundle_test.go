@@ -131,3 +131,22 @@ func TestIndex_BoundsTheWorkForLinks(t *testing.T) {
 	_, ok := index.FindContent("l")
 	require.True(t, ok)
 }
+
+func TestIndexOfParts_IsTheOriginal(t *testing.T) {
+	digest := regular("", "x").Digest
+	index, err := bundle.NewIndex([]bundle.File{
+		{Path: "bin/run", Size: 1, Digest: digest, Executable: true},
+		{Path: "bin.txt", Size: 1, Digest: digest},
+		{Path: "link", Link: "bin/run"},
+	})
+	require.NoError(t, err)
+	var parts bytes.Buffer
+	for _, part := range index.Parts() {
+		require.NoError(t, bundle.WritePart(&parts, part, func(bundle.File) (io.Reader, error) {
+			return strings.NewReader("x"), nil
+		}))
+	}
+	derived, err := bundle.IndexOfParts(&parts)
+	require.NoError(t, err)
+	require.Equal(t, index, derived)
+}

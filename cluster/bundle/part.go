@@ -4,9 +4,12 @@ import (
 	"archive/tar"
 	"bytes"
 	"cmp"
+	"crypto/sha256"
+	"fmt"
 	"hash/crc32"
 	"io"
 	"slices"
+	"strings"
 	"time"
 )
 
@@ -69,6 +72,28 @@ func WritePart(w io.Writer, part []File, content func(File) (io.Reader, error)) 
 		}
 	}
 	return out.Flush()
+}
+
+// IndexOfParts returns the index from which the concatenated parts were written.
+func IndexOfParts(parts io.Reader) (index Index, err error) {
+	for entries := tar.NewReader(parts); ; {
+		h, err := entries.Next()
+		if err == io.EOF {
+			slices.SortFunc(index, func(a, b File) int { return cmp.Compare(a.Path, b.Path) })
+			return index, nil
+		} else if err != nil {
+			return nil, err
+		}
+		f := File{Path: strings.TrimSuffix(h.Name, "/"), Size: h.Size, Link: h.Linkname, Dir: h.Typeflag == tar.TypeDir}
+		if f.Regular() {
+			sum := sha256.New()
+			if _, err := io.Copy(sum, entries); err != nil {
+				return nil, err
+			}
+			f.Digest, f.Executable = fmt.Sprintf("sha256:%x", sum.Sum(nil)), h.Mode&0o100 != 0
+		}
+		index = append(index, f)
+	}
 }
 
 // OffsetIn returns where the content of a file starts in one of Index.Parts, if the part has the file.

@@ -1,6 +1,9 @@
 package transfer
 
-import "kiosc/cluster/wire"
+import (
+	"kiosc/cluster/oci"
+	"kiosc/cluster/wire"
+)
 
 // LoadBundles adds bundles to a host's cache. For each part that the host lacks, the agent opens a data stream and
 // writes its digest. The manager responds with the content, but only for a part of this job.
@@ -9,6 +12,12 @@ type LoadBundles struct {
 	// The fields are as in wire.Spec.
 	Bundles      []wire.Bundle `cbor:",omitempty"`
 	Dependencies *wire.Bundle  `cbor:",omitempty"`
+}
+
+// SaveBundlePart writes a part from a host's cache to a data stream. If the host lacks it, the agent opens no stream.
+type SaveBundlePart struct {
+	Project string
+	Part    oci.Blob
 }
 
 // PruneBundles removes entries from a host's cache. The result is a []CachedBundle with up to MaxCachedBundles of the
@@ -29,6 +38,9 @@ type CachedBundle struct {
 
 // JobName implements Job.
 func (LoadBundles) JobName() string { return "bundle.load" }
+
+// JobName implements Job.
+func (SaveBundlePart) JobName() string { return "bundle.save" }
 
 // JobName implements Job.
 func (PruneBundles) JobName() string { return "bundle.prune" }

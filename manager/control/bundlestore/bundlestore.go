@@ -100,9 +100,26 @@ func (s *Store) write(ctx context.Context, store blob.Store, reserved state.Blob
 	if err == nil && !has {
 		content := Pipe(one.write)
 		err = oci.Put(ctx, store, one.Blob, content)
-		content.Close()
+		if content.Close(); err == nil {
+			return Rewritten(ctx, s.cfg.Node, one.Blob)
+		}
 	}
 	return s.storeError(ctx, err)
+}
+
+// Rewritten clears the damage marks, if any, of reserved blobs that the caller has just written.
+func Rewritten(ctx context.Context, node Node, blobs ...oci.Blob) error {
+	c := &state.BlobsVerified{At: time.Now().UTC()}
+	err := node.Store().View(func(tx *state.Tx) error {
+		for _, b := range tx.DamagedAmong(blobs) {
+			c.Intact = append(c.Intact, b.Digest)
+		}
+		return nil
+	})
+	if err == nil && len(c.Intact) > 0 {
+		_, err = node.Propose(ctx, c)
+	}
+	return err
 }
 
 // Reserve proposes the command, and repeats it while garbage collection blocks one of the blobs.

@@ -98,8 +98,17 @@ func (s *Store) takeFromBase(ctx context.Context, base *state.Bundle, parts [][]
 	})
 }
 
-// Complete reports whether the store has an object of the right size for each blob of a bundle.
+// Complete reports whether the store has an object of the right size for each blob of a bundle, and none is
+// marked as damaged.
 func (s *Store) Complete(ctx context.Context, b *state.Bundle) (bool, error) {
+	var damaged []oci.Blob
+	err := s.cfg.Node.Store().View(func(tx *state.Tx) error {
+		damaged = tx.DamagedAmong(b.Blobs())
+		return nil
+	})
+	if err != nil || len(damaged) > 0 {
+		return false, err
+	}
 	store, err := s.cfg.Content(ctx)
 	if err != nil {
 		return false, err

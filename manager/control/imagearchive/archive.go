@@ -5,6 +5,7 @@
 //   - The manager computes every digest. A host's image must match the ID or digest that the project has recorded.
 //   - A project's record lists only blobs that were read in full for that project.
 //   - A blob is deleted only after the state has condemned it, which blocks its upload.
+//   - A blob that is marked as damaged is never reused. Only verified content clears the mark.
 package imagearchive
 
 import (
@@ -44,16 +45,26 @@ type Archive struct {
 	cfg   Config
 	state *state.Store
 	loads chan struct{}
+	// examining is the lock of examineBatch.
+	examining chan struct{}
 
 	failures       map[wantedKey]failure
-	checked        time.Time // when the blobs of images in use were last looked for
+	repairs        map[wantedKey]failure // by the manifest's digest or the bundle's ID
+	checked        time.Time             // when the blobs of images in use were last looked for
 	bundlesExpired time.Time
 }
 
 // New returns an Archive.
 func New(cfg Config) *Archive {
-	return &Archive{cfg: cfg, state: cfg.Node.Store(), loads: make(chan struct{}, maxLoads)}
+	return &Archive{
+		cfg:       cfg,
+		state:     cfg.Node.Store(),
+		loads:     make(chan struct{}, maxLoads),
+		examining: make(chan struct{}, 1),
+	}
 }
+
+var errNoStream = errors.New("the agent has opened no stream")
 
 // stream runs a job that opens exactly one data stream.
 func (a *Archive) stream(ctx context.Context, node string, job transfer.Job,
@@ -67,7 +78,7 @@ func (a *Archive) stream(ctx context.Context, node string, job transfer.Job,
 	}
 	err := a.cfg.Hosts.Run(ctx, node, transfer.Call{Job: job, Stream: once})
 	if err == nil && !opened.Load() {
-		return errors.New("the agent has opened no stream")
+		return errNoStream
 	}
 	return err
 }

@@ -44,11 +44,16 @@ type site struct {
 	saves  map[string][][]byte
 	saved  int
 	loaded []byte
+	// parts are the responses to SaveBundlePart by digest.
+	parts map[string][]byte
 }
 
-func newSite(t *testing.T) *site {
+func newSite(t *testing.T) *site { return newSiteAt(t, state.KnownLevel) }
+
+func newSiteAt(t *testing.T, level state.FeatureLevel) *site {
 	t.Parallel()
 	s := &site{Site: managertest.New(t, service.Config{}), saves: make(map[string][][]byte)}
+	s.Level = level
 	s.Fill()
 	s.archive = imagearchive.New(imagearchive.Config{Node: s.Site.Node, Hosts: s, Store: s.ContentStore,
 		Enabled: func() bool { return !s.off }, Logger: slog.New(slog.DiscardHandler)})
@@ -79,6 +84,17 @@ func (s *site) Run(ctx context.Context, _ string, call transfer.Call) error {
 			s.loaded, err = io.ReadAll(stream)
 		}
 		return 0, err
+	})
+	transfer.Handle(h, func(ctx context.Context, task *transfer.Task, j transfer.SaveBundlePart) (int, error) {
+		if s.parts[j.Part.Digest] == nil {
+			return 0, nil
+		}
+		stream, err := task.Open(ctx)
+		if err != nil {
+			return 0, err
+		}
+		defer stream.Close()
+		return stream.Write(s.parts[j.Part.Digest])
 	})
 	manager, agent := net.Pipe()
 	var serving sync.WaitGroup
@@ -206,11 +222,11 @@ func TestVerify_FindsDamageThatRunRepairs(t *testing.T) {
 	require.Empty(t, s.verify(true))
 	require.NoError(t, os.WriteFile(s.path("base"), []byte("BASE"), 0o600))
 	require.Empty(t, s.verify(false))
-	require.Len(t, s.verify(true), 1)
 	_, err := s.load(transfer.Image{Project: s.Project, Exact: &wire.ExactImage{ID: first.ID()}})
 	require.ErrorContains(t, err, "does not match its digest")
+	require.Len(t, s.verify(true), 1)
 
-	require.NoError(t, os.Remove(s.path("base")))
+	require.NoFileExists(t, s.path("base"))
 	require.Contains(t, s.verify(false)[0], "of the image nginx:latest in the project Mice is missing")
 	s.run()
 	require.Empty(t, s.verify(true))

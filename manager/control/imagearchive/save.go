@@ -14,6 +14,7 @@ import (
 	"kiosc/cluster/state"
 	"kiosc/cluster/transfer"
 	"kiosc/cluster/wire"
+	"kiosc/manager/control/bundlestore"
 )
 
 const (
@@ -28,15 +29,10 @@ var errNoHost = errors.New("no Docker host is available")
 
 // save archives an image from a host that has it, preferably one that has run it for the project.
 func (a *Archive) save(ctx context.Context, store blob.Store, w *wanted) error {
-	var hosts []state.Node
-	err := a.state.View(func(tx *state.Tx) (err error) {
-		hosts, err = tx.Agents()
-		return err
-	})
+	hosts, err := a.hosts()
 	if err != nil {
 		return err
 	}
-	hosts = slices.DeleteFunc(hosts, func(n state.Node) bool { return n.Health == state.Down })
 	slices.SortStableFunc(hosts, func(m, n state.Node) int {
 		return slices.Index(w.nodes, n.ID) - slices.Index(w.nodes, m.ID)
 	})
@@ -65,6 +61,15 @@ func (a *Archive) save(ctx context.Context, store blob.Store, w *wanted) error {
 		return errNoHost
 	}
 	return msg.Error("no connected Docker host has it; start the container to pull it again")
+}
+
+// hosts returns the Docker hosts that are not down.
+func (a *Archive) hosts() (hosts []state.Node, err error) {
+	err = a.state.View(func(tx *state.Tx) (err error) {
+		hosts, err = tx.Agents()
+		return err
+	})
+	return slices.DeleteFunc(hosts, func(n state.Node) bool { return n.Health == state.Down }), err
 }
 
 func (a *Archive) findOn(ctx context.Context, node string, image transfer.Image) (transfer.ImageResult, error) {
@@ -98,7 +103,8 @@ func (a *Archive) saveFrom(ctx context.Context, store blob.Store, node string, j
 		return err
 	}
 	at := slices.IndexFunc(images, func(i *oci.Image) bool {
-		return i.Is(w.ID) || i.Is(w.Digest) || w.archived != nil && i.Config == w.archived.Config
+		// A digest can cover several platforms, but only the recorded one repairs the record.
+		return w.archived != nil && i.Config == w.archived.Config || !w.repair && (i.Is(w.ID) || i.Is(w.Digest))
 	})
 	if at < 0 {
 		return msg.Error(msg.New("the copy cannot be verified as the image %s", w.Hash()))
@@ -110,13 +116,9 @@ func (a *Archive) saveFrom(ctx context.Context, store blob.Store, node string, j
 	if err != nil {
 		return err
 	}
-	var missing []oci.Blob
-	for _, b := range image.Blobs() {
-		if has, err := oci.Has(ctx, store, b); err != nil {
-			return err
-		} else if !has {
-			missing = append(missing, b)
-		}
+	missing, err := a.lacking(ctx, store, image.Blobs())
+	if err != nil {
+		return err
 	}
 	if len(missing) > 0 {
 		err = read(func(ctx context.Context, r io.Reader) error {
@@ -126,10 +128,13 @@ func (a *Archive) saveFrom(ctx context.Context, store blob.Store, node string, j
 	if err == nil {
 		err = oci.Put(ctx, store, stored.Manifest, bytes.NewReader(manifest))
 	}
+	if err == nil {
+		err = bundlestore.Rewritten(ctx, a.cfg.Node, append(missing, stored.Manifest)...)
+	}
 	if err != nil {
 		return err
 	}
-	_, err = a.cfg.Node.Propose(ctx, &state.ImageArchived{Image: state.ArchivedImage{
+	record := state.ArchivedImage{
 		Project:  w.project,
 		Stored:   stored,
 		Name:     w.Name,
@@ -137,6 +142,11 @@ func (a *Archive) saveFrom(ctx context.Context, store blob.Store, node string, j
 		Digest:   w.Digest,
 		Platform: image.Platform,
 		At:       time.Now().UTC(),
-	}})
+	}
+	if w.repair { // an earlier image must not become the latest one of its name
+		record.Name, record.Digest, record.At = w.archived.Name, w.archived.Digest, w.archived.At
+		record.Aliases = nil
+	}
+	_, err = a.cfg.Node.Propose(ctx, &state.ImageArchived{Image: record})
 	return err
 }

@@ -24,7 +24,8 @@ const (
 	maxGarbage = 100_000
 )
 
-// Verify reports each image and bundle that has a missing or damaged blob. Unless full is set, it compares only sizes.
+// Verify reports each image and bundle that has a missing or damaged blob, and updates the marks of those blobs. Unless
+// full is set, it compares only the sizes of unmarked blobs.
 func (a *Archive) Verify(ctx context.Context, store blob.Store, full bool, report func(msg.Text)) error {
 	type record struct {
 		project string
@@ -33,7 +34,11 @@ func (a *Archive) Verify(ctx context.Context, store blob.Store, full bool, repor
 	}
 	var records []record
 	titles := make(map[string]string)
-	err := a.state.View(func(tx *state.Tx) error {
+	var marks map[string]state.DamagedBlob
+	err := a.state.View(func(tx *state.Tx) (err error) {
+		if marks, err = tx.DamagedBlobs(); err != nil {
+			return err
+		}
 		projects, err := tx.Projects()
 		for _, p := range projects {
 			titles[p.ID] = p.Title
@@ -50,11 +55,16 @@ func (a *Archive) Verify(ctx context.Context, store blob.Store, full bool, repor
 		return err
 	}
 	intact := make(map[oci.Blob]bool)
+	var changed []string
 	for _, r := range records {
 		for _, b := range r.blobs {
 			if _, known := intact[b]; !known {
-				if intact[b], err = isIntact(ctx, store, b, full); err != nil {
-					return err
+				_, marked := marks[b.Digest]
+				if intact[b], err = isIntact(ctx, store, b, full || marked); err != nil {
+					return errors.Join(err, a.examine(ctx, store, changed))
+				}
+				if marked || !intact[b] {
+					changed = append(changed, b.Digest)
 				}
 			}
 			if !intact[b] {
@@ -63,7 +73,7 @@ func (a *Archive) Verify(ctx context.Context, store blob.Store, full bool, repor
 			}
 		}
 	}
-	return nil
+	return a.examine(ctx, store, changed) // hours may have passed, so it reads them again
 }
 
 func isIntact(ctx context.Context, store blob.Store, b oci.Blob, full bool) (bool, error) {

@@ -10,7 +10,6 @@ import (
 	"kiosc/cluster/blob"
 	"kiosc/cluster/fault"
 	"kiosc/cluster/msg"
-	"kiosc/cluster/oci"
 	"kiosc/cluster/spec"
 	"kiosc/cluster/state"
 )
@@ -35,6 +34,8 @@ type wanted struct {
 	nodes []string
 	// archived is nil if the project has no copy.
 	archived *state.ArchivedImage
+	// repair means that only the blobs of archived are wanted.
+	repair bool
 	// progress is optional; see Keep.
 	progress func(bytes int64)
 }
@@ -45,8 +46,8 @@ type failure struct {
 	retry  time.Time
 }
 
-// Run is the periodic task. It drops expired images and bundles, and archives the images in use. It fails as long as
-// any of them cannot be archived. If now is set, it ignores the delay after earlier failures.
+// Run is the periodic task. It drops expired images and bundles, repairs damaged ones, and archives the images in use.
+// It fails as long as any of those cannot be archived. If now is set, it ignores the delay after earlier failures.
 func (a *Archive) Run(ctx context.Context, now bool) (msg.Text, error) {
 	if err := a.expire(ctx); err != nil {
 		return "", err
@@ -57,6 +58,18 @@ func (a *Archive) Run(ctx context.Context, now bool) (msg.Text, error) {
 		}
 		a.bundlesExpired = time.Now()
 	}
+	damage, err := a.repair(ctx, now)
+	if err != nil {
+		return "", err
+	}
+	summary, err := a.archiveInUse(ctx, now)
+	if err != nil || damage == "" {
+		return summary, err
+	}
+	return msg.Join(" ", summary, damage), nil
+}
+
+func (a *Archive) archiveInUse(ctx context.Context, now bool) (msg.Text, error) {
 	if !a.cfg.Enabled() {
 		return "Automatic archiving is disabled.", nil
 	}
@@ -105,18 +118,13 @@ func (a *Archive) Run(ctx context.Context, now bool) (msg.Text, error) {
 
 // ensure archives an image unless the project has a copy. With check, it also replaces blobs that the store has lost.
 func (a *Archive) ensure(ctx context.Context, store blob.Store, w *wanted, check bool) error {
-	complete := w.archived != nil
-	if complete && check {
-		for _, b := range w.archived.Blobs() {
-			has, err := oci.Has(ctx, store, b)
-			if err != nil {
-				return err
-			}
-			complete = complete && has
+	if w.archived != nil {
+		if !check {
+			return nil
 		}
-	}
-	if complete {
-		return nil
+		if lost, err := a.lacking(ctx, store, w.archived.Blobs()); err != nil || len(lost) == 0 {
+			return err
+		}
 	}
 	return a.save(ctx, store, w)
 }

@@ -189,6 +189,9 @@ func (s *Service) FinishPush(ctx context.Context, a auth.Actor, project, name, c
 	if err := oci.Put(ctx, store, stored.Manifest, bytes.NewReader(manifest)); err != nil {
 		return Image{}, s.storeError(err)
 	}
+	if err := bundlestore.Rewritten(ctx, s.cfg.Node, stored.Manifest); err != nil {
+		return Image{}, err
+	}
 	warnings, err := s.architectureWarnings(config.Architecture)
 	if err != nil {
 		return Image{}, err
