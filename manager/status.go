@@ -45,8 +45,12 @@ func (m *Manager) concerns(ctx context.Context) ([]site.Concern, error) {
 	if err != nil {
 		return nil, err
 	}
+	damaged, err := m.service.Images.DamageConcerns(auth.Operator())
+	if err != nil {
+		return nil, err
+	}
 	all, err := m.tasks.Tasks(ctx)
-	return slices.Concat(site.Concerns(status, all), site.AccountConcerns(undecided), failing,
+	return slices.Concat(site.Concerns(status, all), site.AccountConcerns(undecided), failing, damaged,
 		site.PushConcerns(blocked), site.StoreConcerns(m.content.Problems())), err
 }
 

@@ -90,7 +90,11 @@ func (ui *UI) overview(v *request) error {
 	if err != nil {
 		return err
 	}
-	for _, c := range site.PushConcerns(blocked) {
+	damaged, err := ui.svc.Images.DamageConcerns(v.Actor)
+	if err != nil {
+		return err
+	}
+	for _, c := range append(site.PushConcerns(blocked), damaged...) {
 		p.Concerns = append(p.Concerns, concern{c.Text, c.Page})
 	}
 	p.addApps(containers, failures)

@@ -35,6 +35,8 @@ type alerts struct {
 	Fixed bool
 	// Notice is about the Docker host, or says why the app cannot be started.
 	Notice msg.Text
+	// Unprotected says what the content store cannot restore, and what to do.
+	Unprotected msg.Text
 	// Pin explains a pinned image.
 	Pin         msg.Text
 	VolumeOffer *option
@@ -63,7 +65,8 @@ const (
 )
 
 func (ui *UI) alertsOf(a auth.Actor, view apps.ContainerView) (all alerts, err error) {
-	all = alerts{Notice: view.Notice, Pin: pinNotice(view), VolumeOffer: volumeOffer(view)}
+	all = alerts{Notice: view.Notice, Pin: pinNotice(view), VolumeOffer: volumeOffer(view),
+		Unprotected: view.Damage.Text()}
 	if _, all.Outages, err = ui.appVolumes(a, view); err != nil {
 		return all, err
 	}

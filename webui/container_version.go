@@ -47,6 +47,8 @@ type publishedRow struct {
 	State     liveState
 	Public    bool
 	Check     checkView
+	// Unprotected says what the content store cannot restore, and what to do.
+	Unprotected msg.Text
 	// Withdrawn is empty for a version that can be opened.
 	Withdrawn            when
 	Reason               string
@@ -95,16 +97,17 @@ func (ui *UI) versionList(v *request, views []versions.View) (list versionList, 
 
 func (ui *UI) publishedRow(v *request, version *versions.View) (publishedRow, error) {
 	row := publishedRow{
-		ID:        version.ID,
-		Name:      version.Name,
-		Title:     version.Title,
-		App:       version.App,
-		Revision:  version.Revision,
-		Published: ui.date(version.PublishedAt),
-		Path:      version.Path(),
-		URL:       cmp.Or(ui.opts.Site, v.BaseURL()) + version.Path(),
-		Public:    version.Public && ui.svc.Sharing.AllowsPublic(),
-		Check:     ui.checkView(&version.Check),
+		ID:          version.ID,
+		Name:        version.Name,
+		Title:       version.Title,
+		App:         version.App,
+		Revision:    version.Revision,
+		Published:   ui.date(version.PublishedAt),
+		Path:        version.Path(),
+		URL:         cmp.Or(ui.opts.Site, v.BaseURL()) + version.Path(),
+		Public:      version.Public && ui.svc.Sharing.AllowsPublic(),
+		Check:       ui.checkView(&version.Check),
+		Unprotected: version.Damage.Text(),
 	}
 	if t := version.Tombstone; t != nil {
 		row.Withdrawn, row.Reason = ui.date(t.At), t.Reason

@@ -24,6 +24,8 @@ type projectImageRow struct {
 	Name, ID, Platform, UsedBy string
 	Source, Size               msg.Text
 	At                         when
+	// Damage has the remedy if the stored copy is damaged.
+	Damage msg.Text
 	// Remove is the name or ID by which the user can remove it; empty if that is not possible.
 	Remove string
 }
@@ -77,6 +79,7 @@ func (ui *UI) images(v *request) error {
 			Source:   "Archived automatically",
 			Size:     msg.Bytes(i.Size()),
 			At:       ui.date(i.At),
+			Damage:   i.Damage.Text(),
 		}
 		if i.Current {
 			row.Source, row.Remove = "Pushed", row.Name

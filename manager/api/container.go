@@ -191,6 +191,7 @@ func asJSON(v apps.ContainerView) client.Container {
 		Retries:      c.Status().Retries,
 		ImageDigest:  orNull(c.Status().Used.Digest),
 		ImagePushed:  v.PushedImage,
+		Unprotected:  v.Damage.Text().String(),
 		Revision:     revisionOrNull(c.Revision),
 		PinnedImage:  orNull(c.Status().Pinned.Hash()),
 		Reason:       orNull(v.Rollout.Reason.String()),

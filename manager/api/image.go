@@ -58,17 +58,18 @@ func (a *API) registerImages(app *fiber.App) {
 
 func asImage(i images.Image) client.Image {
 	return client.Image{
-		Name:     state.ShortImage(i.Name),
-		ID:       i.Config.Digest,
-		Manifest: i.Manifest.Digest,
-		Platform: i.Platform,
-		Size:     i.Size(),
-		Pushed:   i.Pushed,
-		Current:  i.Current,
-		PushedBy: i.User,
-		UsedBy:   i.UsedBy,
-		Created:  timestamp(i.At),
-		Warnings: msg.Strings(i.Warnings),
+		Name:        state.ShortImage(i.Name),
+		ID:          i.Config.Digest,
+		Manifest:    i.Manifest.Digest,
+		Platform:    i.Platform,
+		Size:        i.Size(),
+		Pushed:      i.Pushed,
+		Current:     i.Current,
+		PushedBy:    i.User,
+		UsedBy:      i.UsedBy,
+		Created:     timestamp(i.At),
+		Unprotected: i.Damage.Text().String(),
+		Warnings:    msg.Strings(i.Warnings),
 	}
 }
 

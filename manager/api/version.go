@@ -71,6 +71,7 @@ func asVersion(site string, v *versions.View) client.PublishedVersion {
 		Status:          v.Container.Status.Shown().String(),
 		Published:       timestamp(v.PublishedAt),
 		VersionContents: asContents(v.Contents),
+		Unprotected:     v.Damage.Text().String(),
 	}
 	if out.Public = v.Public; !v.Check.At.IsZero() {
 		out.LastCheck = &client.VersionCheck{Date: timestamp(v.Check.At), Result: string(v.Check.Result),

@@ -37,6 +37,9 @@ func showContainer(w io.Writer, c client.Container) error {
 	if c.PortProblem != nil {
 		rows = append(rows, []string{"Warning", *c.PortProblem})
 	}
+	if c.Unprotected != "" {
+		rows = append(rows, []string{"Unprotected", c.Unprotected})
+	}
 	rows = append(rows, []string{"Docker host", orDash(orEmpty(c.Node))})
 	if c.ImagePushed {
 		rows = append(rows, []string{"Image source", "pushed to the project, not from a registry"})

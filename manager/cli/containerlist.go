@@ -102,7 +102,7 @@ const containerHead = "CONTAINER | UUID | STATUS | NODE | IMAGE"
 func containerRows(all []*container) (rows [][]string) {
 	for _, c := range all {
 		rows = append(rows, []string{strings.Join(c.titles, titleSeparator), short(c.UUID),
-			statusText(c.Status, c.Readiness), orDash(orEmpty(c.Node)), c.image()})
+			markUnprotected(statusText(c.Status, c.Readiness), c.Unprotected), orDash(orEmpty(c.Node)), c.image()})
 	}
 	return rows
 }

@@ -191,7 +191,7 @@ func showVersions(w io.Writer, all []client.PublishedVersion) error {
 		if v.LastCheck != nil {
 			check = v.LastCheck.Result
 		}
-		rows = append(rows, []string{v.Title, v.Name, revisionOf(v), v.Status, check,
+		rows = append(rows, []string{v.Title, v.Name, revisionOf(v), markUnprotected(v.Status, v.Unprotected), check,
 			clock(v.Published.Time), v.URL})
 	}
 	return table(w, "APP | VERSION | REVISION | STATUS | CHECK | PUBLISHED | URL", rows)
@@ -218,6 +218,9 @@ func showVersion(w io.Writer, v client.PublishedVersion) error {
 	if check := v.LastCheck; check != nil {
 		fmt.Fprintln(w, strings.TrimSpace(fmt.Sprintf("Last check %s: %s. %s", clock(check.Date.Time), check.Result,
 			plain(check.Reason))))
+	}
+	if v.Unprotected != "" {
+		fmt.Fprintln(w, "Unprotected: "+plain(v.Unprotected))
 	}
 	printContents(w, v.VersionContents)
 	_, err := fmt.Fprintln(w, v.URL)

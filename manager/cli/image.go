@@ -49,8 +49,22 @@ func showImages(w io.Writer, all []client.Image) error {
 		} else if i.Pushed {
 			source = "earlier push"
 		}
-		rows = append(rows, []string{i.Name, human.ID(i.ID), source, i.Platform, human.Bytes(i.Size),
-			clock(i.Created.Time), orDash(i.UsedBy)})
+		rows = append(rows, []string{i.Name, human.ID(i.ID), markUnprotected(source, i.Unprotected), i.Platform,
+			human.Bytes(i.Size), clock(i.Created.Time), orDash(i.UsedBy)})
 	}
-	return table(w, "NAME | ID | SOURCE | PLATFORM | SIZE | CREATED | USED BY", rows)
+	err := table(w, "NAME | ID | SOURCE | PLATFORM | SIZE | CREATED | USED BY", rows)
+	for _, i := range all {
+		if i.Unprotected != "" {
+			fmt.Fprintf(w, "\n%s: %s\n", human.ID(i.ID), plain(i.Unprotected))
+		}
+	}
+	return err
+}
+
+// markUnprotected extends a table cell if there is a reason.
+func markUnprotected(cell, reason string) string {
+	if reason != "" {
+		return cell + " (unprotected)"
+	}
+	return cell
 }

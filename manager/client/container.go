@@ -27,6 +27,8 @@ type Container struct {
 	PinnedImage      *string `json:"pinned_image"` // digest or ID of the image that a rollback has pinned
 	// ImagePushed means that the image was pushed or imported, whatever registry its name suggests.
 	ImagePushed bool `json:"image_pushed,omitempty"`
+	// Unprotected is set if the content store cannot restore the image or the code, and has the problem and the remedy.
+	Unprotected string `json:"unprotected,omitempty"`
 	// StorageWarning says which files a stop or restart discards; nil for none.
 	StorageWarning *string `json:"storage_warning"`
 	// LinkWarning says how a stop affects the visitors of active links.

@@ -28,6 +28,8 @@ type PublishedVersion struct {
 	// Public means that anyone can open the URL, as long as the site allows public versions.
 	Public    bool          `json:"public"`
 	LastCheck *VersionCheck `json:"last_check"`
+	// Unprotected is set if the content store cannot restore the version, and has the problem and the remedy.
+	Unprotected string `json:"unprotected,omitempty"`
 }
 
 // VersionCheck is the result of a version's scheduled check.

@@ -20,6 +20,8 @@ type Image struct {
 	PushedBy string `json:"pushed_by"`
 	UsedBy   string `json:"used_by"` // title of a container that needs it
 	Created  Time   `json:"date_created"`
+	// Unprotected is set if the content store cannot restore the image, and has the problem and the remedy.
+	Unprotected string `json:"unprotected,omitempty"`
 	// Warnings are only in the response to a push.
 	Warnings []string `json:"warnings,omitempty"`
 }

@@ -40,6 +40,8 @@ type ContainerView struct {
 	NodeName string
 	// PushedImage means that the image came from a push or a version archive, whatever registry its name suggests.
 	PushedImage bool
+	// Damage is set if the content store could not restore the image or the files.
+	Damage state.Damage
 	// Notice tells people about the Docker host: it is down, or being drained; empty for nothing.
 	Notice msg.Text
 	// Unreachable means that it runs according to the state, but only on Docker hosts that do not respond.
@@ -91,6 +93,7 @@ type standing struct {
 	project state.Project
 	rights  map[auth.Right]bool
 	volumes *state.Volumes
+	damage  *state.DamageCheck
 }
 
 func standingOf(tx *state.Tx, a auth.Actor, project string) (standing, error) {
@@ -99,7 +102,7 @@ func standingOf(tx *state.Tx, a auth.Actor, project string) (standing, error) {
 		return standing{}, err
 	}
 	p, _, err := tx.Project(project)
-	return standing{a, p, a.Rights(p, role), tx.Volumes()}, err
+	return standing{a, p, a.Rights(p, role), tx.Volumes(), tx.DamageCheck()}, err
 }
 
 // Container returns one container.
@@ -171,6 +174,9 @@ func (s *Service) view(tx *state.Tx, in standing, c state.Workload) (v Container
 	}
 	v.keepVersionRights()
 	if v.PushedImage, err = tx.UsesPushedImage(c.Project, c.Spec(), c.Status()); err != nil {
+		return v, err
+	}
+	if v.Damage, err = in.damage.Of(&c.Container); err != nil {
 		return v, err
 	}
 	pool, err := tx.PoolOf(c.ID)

@@ -22,6 +22,7 @@ type Image struct {
 	Current bool
 	// UsedBy is the title of a container that needs it, if any.
 	UsedBy string
+	Damage state.Damage
 	// Warnings are set only in the result of a push.
 	Warnings []msg.Text
 }
@@ -36,7 +37,7 @@ func (s *Service) Images(a auth.Actor, project string) (list []Image, err error)
 		tags, tagsErr := tx.ImageTagsOf(project)
 		use, useErr := tx.ImageUseOf(project)
 		for _, image := range images {
-			row, before := Image{ArchivedImage: image}, len(list)
+			row, before := Image{ArchivedImage: image, Damage: tx.ImageDamage(&image)}, len(list)
 			row.UsedBy, _ = use.UserOf(&image)
 			for _, tag := range tags {
 				if named := row; tag.Manifest == image.Manifest.Digest {

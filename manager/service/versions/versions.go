@@ -102,13 +102,14 @@ type View struct {
 	// Public ignores the site's setting. Check has a reason only for users who may read the log.
 	Public bool
 	Check  state.VersionCheck
+	Damage state.Damage
 }
 
 // Path is the version's permanent URL path.
 func (v *View) Path() string { return Path(v.ID) }
 
 // viewOf does not check that the actor may view the version.
-func viewOf(tx *state.Tx, a auth.Actor, id string) (View, error) {
+func viewOf(tx *state.Tx, damages *state.DamageCheck, a auth.Actor, id string) (View, error) {
 	t, withdrawn, err := tx.Tombstone(id)
 	if err != nil || withdrawn {
 		return View{ID: t.ID, Project: t.Project, App: t.Of, Name: t.Name, Title: t.Title, Revision: t.Revision,
@@ -123,7 +124,8 @@ func viewOf(tx *state.Tx, a auth.Actor, id string) (View, error) {
 	r, _, revisionErr := tx.Revision(id, c.Revision)
 	_, public, publicErr := tx.PublicLink(id)
 	check, err := tx.VersionCheck(id)
-	if err := errors.Join(revisionErr, publicErr, err); err != nil {
+	damage, damageErr := damages.Of(&c)
+	if err := errors.Join(revisionErr, publicErr, err, damageErr); err != nil {
 		return View{}, err
 	}
 	if a.Check(tx, c.Project, auth.ViewLogs) != nil {
@@ -131,12 +133,12 @@ func viewOf(tx *state.Tx, a auth.Actor, id string) (View, error) {
 	}
 	contents, err := contentsOf(tx, &c, r.Dependencies)
 	v := c.Version
-	return View{c.ID, c.Project, v.Of, v.Name, v.Title, v.Revision, v.At, c, contents, nil, public, check}, err
+	return View{c.ID, c.Project, v.Of, v.Name, v.Title, v.Revision, v.At, c, contents, nil, public, check, damage}, err
 }
 
 // viewFor returns a version for an actor with a right in its project.
 func viewFor(tx *state.Tx, a auth.Actor, id string, right auth.Right) (View, error) {
-	v, err := viewOf(tx, a, id)
+	v, err := viewOf(tx, tx.DamageCheck(), a, id)
 	if err != nil {
 		return View{}, err
 	}
@@ -191,8 +193,9 @@ func (s *Service) ListIn(a auth.Actor, project string) (list []View, err error) 
 }
 
 func viewsOf(tx *state.Tx, a auth.Actor, ids []string) (list []View, err error) {
+	damages := tx.DamageCheck()
 	for _, id := range ids {
-		v, err := viewOf(tx, a, id)
+		v, err := viewOf(tx, damages, a, id)
 		if err != nil {
 			return nil, err
 		}
