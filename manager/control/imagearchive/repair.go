@@ -50,7 +50,8 @@ func (a *Archive) repair(ctx context.Context, now bool) (msg.Text, error) {
 			case err == nil:
 				continue
 			case !errors.Is(err, errNoHost):
-				a.cfg.Logger.Warn("cannot repair an image or a bundle", "project", key.project, "id", key.id, "error", err)
+				a.cfg.Logger.Warn("cannot repair an image or a bundle", "project", key.project, "id", key.id,
+					"error", err)
 				f.count++
 			}
 			f.retry = time.Now().Add(backoff.Policy{First: firstRetry, Max: lastRetry}.Delay(max(f.count, 1)))
