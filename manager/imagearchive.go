@@ -32,8 +32,9 @@ func (m *Manager) assembleArchive() {
 		Logger:  m.cfg.Logger,
 	})
 	m.content.Register(contentstore.Section{
-		Prefix: oci.Prefix,
-		Verify: m.archive.Verify,
+		Prefix:  oci.Prefix,
+		Verify:  m.archive.Verify,
+		Corrupt: m.archive.Corrupt,
 		Collect: func(ctx context.Context, store blob.Store, keep contentstore.Retention) error {
 			return m.archive.Collect(ctx, store, keep.Cutoff)
 		},
