@@ -40,7 +40,9 @@ type volumeContent struct {
 	Private, InUse, Member bool
 	About                  []detailRow
 	Containers             []option
-	Conflicts              []client.VolumeConflict
+	// Review says why it is unclear which copy is the newest. Copies then include the current one.
+	Review msg.Text
+	Copies []copyRow
 	// Kept are the hosts with files that wait for a final snapshot, and KeptProblem is its last failure.
 	Kept        []client.VolumeConflict
 	KeptProblem msg.Text
@@ -149,7 +151,8 @@ func (ui *UI) describeVolume(v *volumes.Volume) volumeContent {
 		Private:     v.Personal(),
 		InUse:       v.Status == client.VolumeInUse,
 		Member:      v.Member,
-		Conflicts:   v.Conflicts,
+		Review:      v.Review,
+		Copies:      ui.copyRows(v),
 		Kept:        v.Kept,
 		KeptProblem: v.KeptProblem,
 	}
@@ -201,9 +204,9 @@ func offered(v *volumes.Volume) volumes.Permissions {
 	return volumes.Permissions{
 		Export:   v.Can.Export && readable,
 		Import:   v.Can.Import && idle && v.ProjectTitle != "",
-		Snapshot: v.Can.Snapshot && readable && !v.SnapshotsOff,
+		Snapshot: v.Can.Snapshot && readable && !v.SnapshotsOff && v.Review == "",
 		Restore:  v.Can.Restore && idle && v.ProjectTitle != "",
-		Move:     v.Can.Move && readable && idle && len(v.Targets) > 0,
+		Move:     v.Can.Move && readable && idle && len(v.Targets) > 0 && !v.Undecided,
 		Delete:   v.Can.Delete && idle && v.Recorded(),
 	}
 }
@@ -320,6 +323,9 @@ func (ui *UI) appVolumes(a auth.Actor, view apps.ContainerView) (links, outages 
 		if text == "" && view.Unreachable { // the host is not marked as down until its grace period ends
 			text = msg.Join(" ", msg.New("The Docker host of the volume %s does not respond.", v.Pattern()),
 				snapshotAgeText(v))
+		}
+		if text == "" && v.Undecided {
+			text = msg.New("The volume %s needs a decision about which copy to use.", v.Pattern())
 		}
 		if text != "" {
 			outages = append(outages, option{volumeURL(v.VolumeRef), text})

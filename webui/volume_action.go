@@ -26,6 +26,7 @@ func (ui *UI) registerVolumeActions(app *fiber.App) {
 		"move":     ui.actOnVolume(ui.moveVolume),
 		"cancel":   ui.actOnVolume(ui.cancelTransfer),
 		"discard":  ui.actOnVolume(ui.discardConflict),
+		"use":      ui.actOnVolume(ui.useCopy),
 		"delete":   ui.actOnVolume(ui.deleteVolume),
 		"export":   ui.exportVolume,
 	} {
@@ -109,6 +110,10 @@ func (ui *UI) cancelTransfer(ctx context.Context, v *request, ref state.VolumeRe
 
 func (ui *UI) discardConflict(ctx context.Context, v *request, ref state.VolumeRef) (msg.Text, error) {
 	return "The copy was discarded.", ui.svc.Volumes.Discard(ctx, v.Actor, ref, v.FormValue("conflict"))
+}
+
+func (ui *UI) useCopy(ctx context.Context, v *request, ref state.VolumeRef) (msg.Text, error) {
+	return "The volume now uses this copy.", ui.svc.Volumes.UseCopy(ctx, v.Actor, ref, v.FormValue("copy"))
 }
 
 func (ui *UI) deleteVolume(ctx context.Context, v *request, ref state.VolumeRef) (msg.Text, error) {

@@ -39,6 +39,7 @@ type volumeEntry struct {
 	Status         msg.Text
 	Color          string
 	Conflict       bool
+	Undecided      bool
 	SnapshotFailed bool
 	FilesKept      bool
 	Unprotected    bool
@@ -174,6 +175,7 @@ func (ui *UI) volumeEntry(v *volumes.Volume) volumeEntry {
 		Size:           "not measured yet",
 		Until:          ui.date(v.RecoverableUntil),
 		Conflict:       len(v.Conflicts) > 0,
+		Undecided:      v.Undecided,
 		SnapshotFailed: v.SnapshotProblem != "" && !v.SnapshotsOff || v.FinalPending() && v.KeptProblem != "",
 		FilesKept:      len(v.Kept) > 0,
 		Unprotected:    v.Unprotected,

@@ -172,6 +172,7 @@ var commandTable = []commandRow{
 	row[ReplacementAdopted](260, 7, harmless),
 	row[FinalSnapshotsSet](261, 7, harmless),
 	row[HostSnapshotsSet](262, 7, harmless),
+	row[VolumeCopyChosen](270, 7, harmless),
 	row[ReadsRecorded](275, 7, harmless),
 	row[OperationRequested](280, 7, harmless),
 	row[OperationCancelRequested](281, 7, harmless),

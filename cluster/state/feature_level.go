@@ -82,6 +82,11 @@ func (c *FeatureLevelReached) apply(tx *Tx) (any, error) {
 			return nil, err
 		}
 	}
+	if before < Level7 {
+		if err := tx.openReviews(); err != nil {
+			return nil, err
+		}
+	}
 	if before == Version2Level {
 		if err := tx.noteVersion2Clients(); err != nil {
 			return nil, err

@@ -207,6 +207,11 @@ func (g *generator) relateContainers(v any) {
 				c.Volume, c.Node = v.VolumeRef, v.Copies[0]
 			}
 		}
+	case *VolumeCopyChosen:
+		records, err := g.tx.VolumeRecords("")
+		require.NoError(g.t, err)
+		v := oneOf(g, slices.DeleteFunc(records, func(v Volume) bool { return len(v.Copies) == 0 && v.Review == nil })...)
+		c.Volume, c.Node = v.VolumeRef, oneOf(g, v.holders()...)
 	case *SizesMeasured:
 		one := g.instanceWith(func(in *Instance) bool { return in.DockerID != "" })
 		c.Node = cmp.Or(one.Node, "missing")

@@ -17,7 +17,7 @@ func (g *generator) relateSnapshots(v any) {
 	case *ContentStoreSet:
 		was, _ := g.tx.ContentStore()
 		c.WasID, c.WasFrozenBy = was.ID, was.FrozenBy
-	case *VolumesReported: // creates volumes, and second copies of them
+	case *VolumesReported: // creates volumes, and conflicts of them
 		if agents, _ := g.tx.Agents(); !g.awkward {
 			c.Node = oneOf(g, agents...).ID
 			c.Present = append(c.Present, volume(), VolumeRef{g.anyKey(bucketProjects), "data"})

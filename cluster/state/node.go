@@ -335,7 +335,7 @@ func (c *NodeRemoved) apply(tx *Tx) (any, error) {
 	if err := n.revoke(tx, c.At); err != nil || tx.FeatureLevel() < Level5 {
 		return n, err
 	}
-	return n, tx.settlePendingVolumes()
+	return n, errors.Join(tx.Volumes().reviewAll(c.At), tx.settlePendingVolumes())
 }
 
 // revoke takes the node out of the state, and its certificate's worth.

@@ -14,6 +14,8 @@ const (
 	NoticeVolumeCopy     NoticeKind = "volume_copy"     // another host has a volume with the same name
 	NoticeVolumeFound    NoticeKind = "volume_found"    // a copy is used in place of a lost volume
 	NoticeVolumeRestored NoticeKind = "volume_restored" // Kiosc has restored a snapshot automatically
+	// NoticeVolumeUndecided asks the owner to choose a copy; see VolumeReview.
+	NoticeVolumeUndecided NoticeKind = "volume_undecided"
 )
 
 // announce notifies a volume's owner of an event on a node, and writes it to the logs of the volume's containers.
@@ -33,6 +35,9 @@ func (vs *Volumes) announce(kind NoticeKind, v *VolumeInfo, node string, at time
 		if r.RecoveryPoint.ID != "" {
 			text = msg.Join(" ", text, r.shortcomings())
 		}
+	}
+	if kind == NoticeVolumeCopy && vs.tx.FeatureLevel() >= Level7 {
+		text = msg.New("The volume %s has a conflict: the Docker host %s has another copy.", v.label(), host.Name)
 	}
 	return vs.notify(kind, v, text, at)
 }

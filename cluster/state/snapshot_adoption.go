@@ -41,12 +41,26 @@ func (tx *Tx) AwaitsLevel7() bool {
 }
 
 // SnapshotAdoptionEnded records that the content store has been searched after a restore.
-type SnapshotAdoptionEnded struct{}
+type SnapshotAdoptionEnded struct {
+	// At dates the outcomes of the reviews; zero below Level7.
+	At time.Time `cbor:",omitzero"`
+}
 
-func (*SnapshotAdoptionEnded) apply(tx *Tx) (any, error) {
+func (c *SnapshotAdoptionEnded) needs() FeatureLevel {
+	if !c.At.IsZero() {
+		return Level7
+	}
+	return 0
+}
+
+func (c *SnapshotAdoptionEnded) apply(tx *Tx) (any, error) {
 	tx.touch(TopicSnapshots)
 	tx.touch(TopicPending)
-	return nil, errors.Join(tx.clear(bucketVolumesDeletedEarly, nil), tx.delete(store.Meta, metaSnapshotAdoption))
+	err := errors.Join(tx.clear(bucketVolumesDeletedEarly, nil), tx.delete(store.Meta, metaSnapshotAdoption))
+	if tx.FeatureLevel() < Level7 {
+		return nil, err
+	}
+	return nil, errors.Join(err, tx.Volumes().reviewAll(c.At), tx.settlePendingVolumes())
 }
 
 // SnapshotsAdopted records snapshots that a manager has accepted earlier, and that the state does not know because it
@@ -82,10 +96,11 @@ func (c *SnapshotsAdopted) apply(tx *Tx) (any, error) {
 			}
 		}
 	}
+	var adopted []Snapshot
 	for _, s := range c.Snapshots {
 		s.Volume, s.Repository = r.Volume, r.ID
 		if snapshotID.MatchString(s.ID) && tx.raw(bucketSnapshots, s.key()) == nil {
-			err = errors.Join(err, tx.put(bucketSnapshots, s.key(), s))
+			adopted, err = append(adopted, s), errors.Join(err, tx.put(bucketSnapshots, s.key(), s))
 		}
 	}
 	if err := errors.Join(err, r.updateRecoveryPoint(tx, true)); err != nil {
@@ -98,7 +113,7 @@ func (c *SnapshotsAdopted) apply(tx *Tx) (any, error) {
 	if !known && r.DeletedAt.IsZero() && newest.Node != "" {
 		err = r.attach(tx, &newest)
 	}
-	return nil, errors.Join(err, r.save(tx))
+	return nil, errors.Join(err, r.save(tx), tx.noteEvidence(&r, adopted...))
 }
 
 // attach makes an adopted repository that of its volume, unless the volume has newer snapshots or was deleted since. An
@@ -110,11 +125,14 @@ func (r *SnapshotRepository) attach(tx *Tx, newest *Snapshot) error {
 		return err
 	}
 	current, err := tx.CurrentRepository(r.Volume)
-	if err != nil || current.RecoveryPoint.Time.After(newest.Time) {
+	if err != nil || current.outdates(tx, newest) {
 		return err
 	}
 	v, err := tx.Volume(r.Volume)
 	if v.Host == "" {
+		if tx.FeatureLevel() >= Level7 && tx.awaitsAnyHost() {
+			v.openReview()
+		}
 		v.Host, v.Epoch, v.Lost = newest.Node, max(newest.Epoch, 1), !tx.AwaitsVolumesOf(newest.Node)
 	}
 	// From Level7, the recorded owner can be a guess; see adoptedOwner.
@@ -123,4 +141,11 @@ func (r *SnapshotRepository) attach(tx *Tx, newest *Snapshot) error {
 	}
 	tx.touch(TopicPending)
 	return errors.Join(err, v.save(tx))
+}
+
+// outdates reports whether the repository's volume was in use after a snapshot in another repository. A final snapshot
+// does not show that: its host may have returned long after the name was used again.
+func (r *SnapshotRepository) outdates(tx *Tx, s *Snapshot) bool {
+	final := tx.FeatureLevel() >= Level7 && r.RecoveryPoint.Reason == SnapshotFinal
+	return !final && r.RecoveryPoint.Time.After(s.Time) || r.Replaced.At.After(s.Time)
 }

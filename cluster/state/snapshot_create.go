@@ -110,6 +110,8 @@ func (tx *Tx) SnapshotSource(r *SnapshotRepository) (SnapshotSource, error) {
 	case tx.AwaitsVolumesOf(v.Host) || tx.SnapshotAdoptionPending():
 		err = fault.New(fault.Unavailable,
 			"Kiosc is still checking volumes and snapshots after a restore. Try again later.")
+	case !t.Locks():
+		err = v.CheckReviewed()
 	}
 	return SnapshotSource{Node: v.Host, Epoch: v.Epoch}, err
 }
@@ -182,7 +184,11 @@ func (c *SnapshotTaken) apply(tx *Tx) (any, error) {
 		return nil, fault.New(fault.Conflict,
 			msg.New("The volume %s was moved or replaced during the snapshot. Try again.", s.Volume.Name))
 	}
-	if r.Substitute && s.Reason != SnapshotManual {
+	v, err := tx.Volume(s.Volume)
+	if err != nil {
+		return nil, err
+	}
+	if r.Substitute && s.Reason != SnapshotManual || v.Review != nil && !source.Final {
 		s.Reason = SnapshotSafety
 	}
 	if r.Failure = (SnapshotFailure{}); s.Reason != SnapshotSafety || tx.FeatureLevel() < Level7 {

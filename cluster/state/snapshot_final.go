@@ -134,6 +134,7 @@ func (tx *Tx) holdVolumeDeletion(v *Volume, now time.Time) error {
 	}
 	// Files can change without an instance, so even an idle volume is read again.
 	r.Changed, r.Failure = true, SnapshotFailure{}
+	r.Substitute = r.Substitute || v.disputed() && r.RecoveryPoint.ID != "" // the files may be superseded
 	d.Repository, d.Epoch, d.Unconfirmed = r.ID, v.Epoch, v.Reserved
 	roles, err := tx.RolesOf(v.Project)
 	for _, one := range roles {

@@ -13,6 +13,8 @@ type Replacement struct {
 	At time.Time
 	// Snapshot is the ID of the restored snapshot, or empty for an import.
 	Snapshot string `cbor:",omitempty" json:",omitempty"`
+	// Node is the host of the new files.
+	Node string `cbor:",omitempty" json:",omitempty"`
 }
 
 // updateRecoveryPoint selects the recovery point again if its snapshot is gone or damaged, or if force is set.
@@ -99,7 +101,7 @@ func (t *VolumeTransfer) moveRecoveryPoint(tx *Tx, at time.Time) error {
 	if err != nil {
 		return err
 	}
-	r.RecoveryPoint, r.Replaced, r.Changed, r.Substitute = restored, Replacement{at, restored.ID}, true, false
+	r.RecoveryPoint, r.Replaced, r.Changed, r.Substitute = restored, Replacement{at, restored.ID, t.To}, true, false
 	if r.SkippedPoint = (time.Time{}); restored.Damaged() { // found since it was read
 		r.RecoveryPoint, r.SkippedPoint = Snapshot{}, restored.Time
 	}
@@ -170,5 +172,5 @@ func (c *ReplacementAdopted) apply(tx *Tx) (any, error) {
 	r.Replaced, r.Substitute = c.Replacement, false
 	err = r.updateRecoveryPoint(tx, true)
 	tx.touch(TopicPending)
-	return nil, errors.Join(err, r.save(tx))
+	return nil, errors.Join(err, r.save(tx), tx.noteReplacement(&r))
 }

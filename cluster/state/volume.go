@@ -48,6 +48,8 @@ type Volume struct {
 	// AwaitsSnapshot means that the files come from an import or from another repository, so their first snapshot does
 	// not wait for the schedule.
 	AwaitsSnapshot bool `cbor:",omitempty"`
+	// Review is set from the restore of a backup until it is clear which copy is the newest.
+	Review *VolumeReview `cbor:",omitempty"`
 }
 
 // exists reports whether the volume has a current copy.
@@ -62,7 +64,7 @@ func (h *Volume) CheckComplete() error {
 		"has failed. Restore, import or delete it.", h.Name))
 }
 
-// dropCopy forgets the second copy on a node.
+// dropCopy forgets the conflict on a node.
 func (h *Volume) dropCopy(node string) {
 	on := func(id string) bool { return id == node }
 	h.Copies, h.Stale = slices.DeleteFunc(h.Copies, on), slices.DeleteFunc(h.Stale, on)
@@ -157,8 +159,22 @@ func (tx *Tx) volumesAllow(c *Instance, node string) (bool, error) {
 	if t, err := tx.LockingTransfer(c); err != nil || t.Locks() {
 		return false, err
 	}
+	if disputed, err := tx.DisputeOf(c); err != nil || disputed != "" {
+		return false, err
+	}
 	awaited, err := tx.HostsAwaitedBy(c)
 	return len(awaited) == 0, err
+}
+
+// DisputeOf returns why an instance must wait until one of a volume's copies is chosen, if it must.
+func (tx *Tx) DisputeOf(c *Instance) (msg.Text, error) {
+	for _, v := range c.Spec.Volumes {
+		h, err := tx.Volume(VolumeRef{c.Project, v.Name})
+		if err != nil || h.disputed() {
+			return h.ReviewText(), err
+		}
+	}
+	return "", nil
 }
 
 // StaleHostsOf returns the nodes on which an instance would mount a copy of an earlier epoch.

@@ -163,13 +163,13 @@ func (v *VolumeInfo) Personal() bool { return v.Owner.ID != "" }
 // Home returns the id of the node on which containers use the volume, if any.
 func (v *VolumeInfo) Home() string { return v.record.home() }
 
-// IsCopyOn reports whether a volume with this name on the node is a second copy.
+// IsCopyOn reports whether a volume with this name on the node is a conflict.
 func (v *VolumeInfo) IsCopyOn(node string) bool {
 	return v.Home() != "" && v.Home() != node && slices.Contains(v.record.Copies, node) ||
 		slices.Contains(v.record.Stale, node)
 }
 
-// Conflicts returns the nodes with a second copy, such as the former host after a failover.
+// Conflicts returns the nodes with another copy, such as the former host after a failover.
 func (v *VolumeInfo) Conflicts() []string { return v.record.Copies }
 
 // deleting reports whether the volume is being deleted with its containers.
@@ -261,7 +261,7 @@ func (vs *Volumes) owner(id string, containers []Container) (User, error) {
 	return User{ID: id, Name: id}, nil
 }
 
-// On returns the volumes on a node, including second copies.
+// On returns the volumes on a node, including conflicts.
 func (vs *Volumes) On(node string) (list []VolumeInfo, err error) {
 	records, err := vs.tx.volumeRecordsOn(node)
 	for _, one := range records {
@@ -290,7 +290,7 @@ func (vs *Volumes) Removable(v *VolumeInfo, node string) (bool, error) {
 	if len(v.Containers) == 0 || v.Personal() && !v.Owner.Active {
 		return true, nil
 	}
-	if !v.IsCopyOn(node) || v.record.Reserved || vs.tx.AwaitsVolumesOf(v.Home()) {
+	if !v.IsCopyOn(node) || v.record.Reserved || v.record.Review != nil || vs.tx.AwaitsVolumesOf(v.Home()) {
 		return false, nil
 	}
 	home, _, err := vs.tx.Node(v.Home())
@@ -374,7 +374,7 @@ func (vs *Volumes) fallbackUsers(r VolumeRef) (list []Container, _ error) {
 // deletable reports whether deleting all of a volume's containers reaches its data.
 func (vs *Volumes) deletable(v *VolumeInfo) bool {
 	if v.Home() == "" {
-		return vs.tx.count(bucketVolumesAwaited, nil, 1) == 0
+		return !vs.tx.awaitsAnyHost()
 	}
 	// Below level 5, a volume can be deleted only together with a container on its host.
 	return vs.tx.FeatureLevel() >= Level5 ||

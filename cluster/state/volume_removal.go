@@ -108,33 +108,3 @@ func (c *VolumeDeleted) apply(tx *Tx) (any, error) {
 	tx.touch(TopicTransfers)
 	return nil, errors.Join(err, unreadable, tx.delete(bucketLastTransfers, v.key()), tx.deleteVolume(v.key()))
 }
-
-// VolumeConflictDiscarded deletes the second copy of a volume on a node.
-type VolumeConflictDiscarded struct {
-	Volume VolumeRef
-	Node   string
-}
-
-func (c *VolumeConflictDiscarded) apply(tx *Tx) (any, error) {
-	v, err := tx.Volume(c.Volume)
-	if err != nil {
-		return nil, err
-	}
-	here, _, err := tx.Node(c.Node)
-	home, _, unreadable := tx.Node(v.home())
-	switch {
-	case err != nil || unreadable != nil:
-		return nil, errors.Join(err, unreadable)
-	case !slices.Contains(v.Copies, c.Node) || v.home() == c.Node:
-		return nil, fault.New(fault.NotFound, "The volume has no conflicting copy on that Docker host.")
-	case v.home() != "" && (home.Health == Down || tx.AwaitsVolumesOf(home.ID)):
-		return nil, fault.New(fault.Conflict, msg.New("The Docker host %s is down, so this copy may be the only one. "+
-			"Wait for the host, or restore a snapshot first.", home.Name))
-	case here.EngineID != "" && here.EngineID == home.EngineID:
-		return nil, fault.New(fault.Conflict, msg.New("%s and %s have the same Docker Engine ID, so the copy may be "+
-			"the volume itself. Ask an administrator to remove the node that is obsolete.", here.Name, home.Name))
-	}
-	v.dropCopy(c.Node)
-	tx.touch(TopicTransfers)
-	return nil, errors.Join(v.save(tx), tx.scheduleVolumeDeletion(c.Node, c.Volume), tx.settlePendingVolumes())
-}

@@ -35,7 +35,8 @@ func (*VolumeRecordsRestored) apply(tx *Tx) (any, error) {
 		err = errors.Join(err, tx.putRaw(bucketVolumesAwaited, []byte(n.ID), []byte{1}))
 	}
 	// A volume that was to be deleted at the time of the backup may have been created again since.
-	return nil, errors.Join(err, tx.cancelVolumeDeletions(), tx.dropTransfers(), tx.awaitSnapshotAdoption())
+	return nil, errors.Join(err, tx.cancelVolumeDeletions(), tx.dropTransfers(), tx.awaitSnapshotAdoption(),
+		tx.openReviews())
 }
 
 // AwaitsVolumesOf reports whether a Docker host has yet to report its volumes after a restore.
@@ -44,7 +45,7 @@ func (tx *Tx) AwaitsVolumesOf(node string) bool {
 }
 
 // HostsAwaitedBy returns the names of the Docker hosts that must report before the container can start, because one of
-// its volumes has no confirmed home and may be on any of them.
+// its volumes has no confirmed home, or may have a newer copy, on any of them.
 func (tx *Tx) HostsAwaitedBy(c *Instance) (names []string, err error) {
 	unsure := false
 	for _, v := range c.Spec.Volumes {
@@ -52,7 +53,8 @@ func (tx *Tx) HostsAwaitedBy(c *Instance) (names []string, err error) {
 		if err != nil {
 			return nil, err
 		}
-		unsure = unsure || h.home() == "" || h.Reserved || tx.AwaitsVolumesOf(h.Host)
+		unsure = unsure || h.home() == "" || h.Reserved || tx.AwaitsVolumesOf(h.Host) ||
+			h.Review != nil && !h.Undecided()
 	}
 	if !unsure {
 		return nil, nil
@@ -113,7 +115,7 @@ func (tx *Tx) VolumeChanges(node string, listed []VolumeRef, at time.Time) (chan
 			if err != nil {
 				return nil, err
 			}
-			// The record stays until a deletion ends. Otherwise, a second copy would be adopted and deleted, too.
+			// The record stays until a deletion ends. Otherwise, a conflict would be adopted and deleted, too.
 			if !v.deleting() {
 				missing = append(missing, one.VolumeRef)
 			}
@@ -186,8 +188,11 @@ func (c *VolumesReported) apply(tx *Tx) (any, error) {
 	for _, r := range c.Recreated {
 		err = errors.Join(err, volumes.recreated(r, c.Node, c.At))
 	}
+	for _, r := range slices.Concat(c.Present, c.Missing) {
+		err = errors.Join(err, volumes.review(r, c.At))
+	}
 	if c.Complete {
-		err = errors.Join(err, tx.delete(bucketVolumesAwaited, []byte(c.Node)))
+		err = errors.Join(err, tx.delete(bucketVolumesAwaited, []byte(c.Node)), volumes.reviewAll(c.At))
 	}
 	return nil, errors.Join(err, tx.settlePendingVolumes())
 }
@@ -232,8 +237,13 @@ func (vs *Volumes) present(r VolumeRef, node string, started bool, at time.Time)
 			return err
 		}
 	}
+	if err := vs.tx.reviewLateCopy(&h, node, at); err != nil {
+		return err
+	}
 	if v.Home() != "" && v.Home() != node {
-		h.Copies = append(h.Copies, node)
+		if h.Copies = append(h.Copies, node); h.Review != nil && !h.Undecided() { // the review announces its outcome
+			return h.save(vs.tx)
+		}
 		return errors.Join(vs.announce(NoticeVolumeCopy, &v, node, at), h.save(vs.tx))
 	}
 	replaced, err := vs.tx.isReplacement(&h, started)
@@ -289,7 +299,7 @@ func (vs *Volumes) recreated(r VolumeRef, node string, at time.Time) error {
 		vs.tx.restoreRecreated(&v.record, at))
 }
 
-// missing records that a node does not have a volume. If that was its home, a second copy takes over.
+// missing records that a node does not have a volume. If that was its home, a conflict that is not stale takes over.
 func (vs *Volumes) missing(r VolumeRef, node string, at time.Time) error {
 	v, err := vs.Describe(r)
 	if err != nil || v.Home() == "" && !v.IsCopyOn(node) {

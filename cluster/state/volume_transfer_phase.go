@@ -118,6 +118,9 @@ func (t *VolumeTransfer) commit(tx *Tx, at time.Time) error {
 		h.beginEpoch(tx, t.To)
 		h.Owner, h.Reserved, h.Lost = v.Owner.ID, false, false
 		h.Stale, h.Partial = slices.Clone(h.Copies), v.record.Partial && t.Kind == TransferMove
+		if t.Kind != TransferMove && t.Cause == "" {
+			h.Review = nil
+		}
 		switch {
 		case t.Kind == TransferMove:
 			err = errors.Join(err, tx.scheduleVolumeDeletion(t.From, r))

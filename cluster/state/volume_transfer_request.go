@@ -79,8 +79,7 @@ func (c *VolumeTransferRequested) apply(tx *Tx) (any, error) {
 // checkUnclaimed refuses to create a project volume that may be an unknown user's on a host that has yet to report.
 // That user's files would become a conflict, which the project's members can download.
 func (tx *Tx) checkUnclaimed(v *Volume) error {
-	if v.Host != "" || tx.FeatureLevel() < Level7 || !visitorID.MatchString(v.Name) ||
-		tx.count(bucketVolumesAwaited, nil, 1) == 0 {
+	if v.Host != "" || tx.FeatureLevel() < Level7 || !visitorID.MatchString(v.Name) || !tx.awaitsAnyHost() {
 		return nil
 	}
 	if owner, err := tx.Volumes().visitorOf(v); err != nil || owner != "" {
@@ -155,6 +154,9 @@ func (t *VolumeTransfer) check(tx *Tx) error {
 		}
 		if v.exists() != (t.From != "") || v.exists() && v.Host != t.From {
 			return conflict(msg.New("The volume %s was deleted, lost or replaced during the transfer.", r.Name))
+		}
+		if v.disputed() && (t.Kind == TransferMove || t.Cause != "") { // a user's restore or import is a decision
+			return conflict(v.ReviewText())
 		}
 	}
 	if t.To == "" {

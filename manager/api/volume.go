@@ -93,6 +93,11 @@ func (a *API) registerVolumes(app *fiber.App) {
 			right:   auth.UpdateVolume,
 			status:  fiber.StatusNoContent,
 		})
+	post("/use"+volume+"/:host", a.useVolumeCopy, about{
+		summary: "Make the copy on a Docker host the current one, and keep the former one as a conflict",
+		right:   auth.UpdateVolume,
+		status:  fiber.StatusNoContent,
+	})
 	post("/erase/:user", a.eraseVolumes, about{
 		summary: "Permanently erase a deactivated user's volumes and snapshots; without erase, only list them",
 		right:   auth.Administer,
@@ -248,6 +253,10 @@ func (a *API) discardVolumeConflict(c *fiber.Ctx, actor auth.Actor) error {
 	return gone(c, a.service.Volumes.Discard(c.UserContext(), actor, volumeRef(c), named(c, "host")))
 }
 
+func (a *API) useVolumeCopy(c *fiber.Ctx, actor auth.Actor) error {
+	return gone(c, a.service.Volumes.UseCopy(c.UserContext(), actor, volumeRef(c), named(c, "host")))
+}
+
 func (a *API) eraseVolumes(c *fiber.Ctx, actor auth.Actor) error {
 	in, err := optionalBody[client.EraseVolumesInput](c)
 	if err != nil {
@@ -288,6 +297,8 @@ func asVolume(v *volumes.Volume) client.Volume {
 		SnapshotProblem:  v.SnapshotProblem.String(),
 		RecoverableUntil: timeOrNull(v.RecoverableUntil),
 		Conflicts:        append([]client.VolumeConflict{}, v.Conflicts...),
+		ReviewWarning:    v.Review.String(),
+		AwaitsDecision:   v.Undecided,
 		Transfer:         asTransfer(v.Transfer),
 		CannotMove:       v.CannotMove.String(),
 		Stays:            v.Stays,

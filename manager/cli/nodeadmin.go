@@ -101,7 +101,7 @@ func showVolumes(w io.Writer, volumes []client.NodeVolume) error {
 	for _, v := range volumes {
 		note := "-"
 		if v.SecondCopy {
-			note = "second copy"
+			note = "conflict"
 		}
 		rows = append(rows, []string{v.Name, v.Project, orDash(v.Owner), orDash(strings.Join(v.Containers, ", ")),
 			sizeOfLimit(v.Size, v.Limit), note})

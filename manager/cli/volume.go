@@ -19,7 +19,7 @@ import (
 func newVolume() *cobra.Command {
 	cmd := &cobra.Command{Use: "volume", Short: "Manage volumes and their snapshots"}
 	addCommands(cmd, userGroup, newVolumeList(), newVolumeShow(), newVolumeSnapshot(), newVolumeRestore(),
-		newVolumeExport(), newVolumeImport(), newVolumeCancel(), newVolumeRemove())
+		newVolumeExport(), newVolumeImport(), newVolumeCancel(), newVolumeUse(), newVolumeRemove())
 	addCommands(cmd, adminGroup, newVolumeMove(), newVolumeErase())
 	return cmd
 }
@@ -190,6 +190,9 @@ func volumeStatus(v client.Volume) string {
 	if len(v.Conflicts) > 0 {
 		status += ", has a conflict"
 	}
+	if v.AwaitsDecision {
+		status += ", needs a decision"
+	}
 	return status
 }
 
@@ -230,6 +233,10 @@ func showVolume(w io.Writer, v client.Volume) error {
 	}
 	for _, conflict := range v.Conflicts {
 		rows = append(rows, []string{"Conflict on", conflict.Host})
+	}
+	if v.ReviewWarning != "" {
+		rows = append(rows, []string{"Warning", v.ReviewWarning},
+			[]string{"Next step", "kiosc volume use PROJECT VOLUME HOST --force"})
 	}
 	if err := table(w, "FIELD | VALUE", rows); err != nil || len(v.Snapshots) == 0 {
 		return err

@@ -55,7 +55,12 @@ type Volume struct {
 	RecoverableUntil *time.Time `json:"recoverable_until"` // for a deleted volume whose files are saved
 
 	Conflicts []VolumeConflict `json:"conflicts"`
-	Transfer  *VolumeTransfer  `json:"transfer"` // the current or last one
+	// ReviewWarning says why it is unclear which copy is the newest, after the restore of a backup. AwaitsDecision
+	// means that the volume's apps do not start until a user chooses a copy, or restores or imports files.
+	ReviewWarning  string `json:"review_warning,omitempty"`
+	AwaitsDecision bool   `json:"awaits_decision,omitempty"`
+
+	Transfer *VolumeTransfer `json:"transfer"` // the current or last one
 	// CannotMove says why the volume cannot leave a host that is being drained. Stays means that a drain does not
 	// wait for it, because the cluster has no means to move it.
 	CannotMove string `json:"cannot_move,omitempty"`
@@ -239,6 +244,12 @@ func (c *Client) DeleteVolume(ctx context.Context, project, volume string) (Volu
 // DiscardVolumeConflict deletes the copy of a volume on a host, which is given by name or ID.
 func (c *Client) DiscardVolumeConflict(ctx context.Context, project, volume, host string) error {
 	return c.exec(ctx, del("/volumes/api/conflict/{project}/{volume}/{host}", project, volume, host))
+}
+
+// UseVolumeCopy makes the copy of a volume on a host, which is given by name or ID, the current one. The former one
+// becomes a conflict.
+func (c *Client) UseVolumeCopy(ctx context.Context, project, volume, host string) error {
+	return c.exec(ctx, post("/volumes/api/use/{project}/{volume}/{host}", project, volume, host))
 }
 
 // EraseVolumes permanently deletes the personal volumes, conflicts and snapshots of a deactivated user, who is given by

@@ -150,13 +150,13 @@ func TestVolumes_SurviveMaintenance(t *testing.T) {
 	require.False(t, n.hasFile(ana))
 	require.Contains(t, n.notifications(ana), "volume_replaced")
 
-	t.Log("when the host joins again, one volume is adopted and the other is a second copy")
+	t.Log("when the host joins again, one volume is adopted and the other is a conflict")
 	require.NoError(t, os.RemoveAll(d1.Dir))
 	d1.StartWith("--token", strings.TrimSpace(c.CLI("join-token", "agent")))
-	c.Wait(moment, "the second copy is announced", func() bool { return c.LogHas(n.app, "A second copy of the volume") })
+	c.Wait(moment, "the conflict is announced", func() bool { return c.LogHas(n.app, "has a conflict") })
 	require.Contains(t, n.notifications(ana), "volume_copy")
 	require.True(t, n.hasFile(bob))
-	require.Contains(t, c.CLI("docker", "ls", "d1"), "This is a second copy")
+	require.Contains(t, c.CLI("docker", "ls", "d1"), "This is a conflict")
 
 	t.Log("a volume that is removed with Docker's own command is not replaced silently")
 	c.Machines.Docker("d2", "volume", "rm", c.Machines.Docker("d2", "volume", "ls", "-q"))

@@ -109,7 +109,7 @@ func TestStart_NeverRestoresASafetySnapshot(t *testing.T) {
 	})
 }
 
-func TestStart_UsesASecondCopyOfAMissingVolume(t *testing.T) {
+func TestStart_UsesAConflictOfAMissingVolume(t *testing.T) {
 	run(t, func(t *testing.T, f *fixture) {
 		d1, d2 := f.volumeHost("d1"), f.volumeHost("d2", dataVolume)
 		f.connect(d1)

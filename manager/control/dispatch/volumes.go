@@ -280,28 +280,43 @@ func (p *placer) locateVolumes(ctx context.Context, c *state.Instance) (located 
 	if len(c.Spec.Volumes) == 0 {
 		return true, nil
 	}
-	var awaited []string
+	var wait msg.Text
 	err = p.d.store.View(func(tx *state.Tx) (err error) {
 		if p.homes[c.ID], err = tx.HomesOf(c); err == nil && (c.Status.Starting() || !c.Status.Pending()) {
-			awaited, err = tx.HostsAwaitedBy(c)
+			wait, err = p.awaitedEvidence(tx, c)
 		}
 		if len(p.homes[c.ID]) == 0 {
 			p.deleting[c.ID] = hostsDeleting(tx, p.ids, c)
 		}
 		return err
 	})
-	if len(awaited) > 0 {
-		p.d.setProgress(c, msg.New("Waiting for these Docker hosts to report their volumes after the restore: %s.",
-			strings.Join(awaited[:min(len(awaited), shownSilent)], ", ")), -1)
+	if err == nil && wait == "" {
+		wait, err = p.transfers.Prepare(ctx, c, p.data[c.ID])
 	}
-	if err != nil || len(awaited) > 0 {
-		return false, err
-	}
-	wait, err := p.transfers.Prepare(ctx, c, p.data[c.ID])
 	if wait != "" {
 		p.d.setProgress(c, wait, -1)
 	}
 	return err == nil && wait == "", err
+}
+
+// awaitedEvidence returns why it is not yet clear, after a restore, which copies of its volumes c must mount.
+func (p *placer) awaitedEvidence(tx *state.Tx, c *state.Instance) (msg.Text, error) {
+	if awaited, err := tx.HostsAwaitedBy(c); err != nil || len(awaited) > 0 {
+		return msg.New("Waiting for these Docker hosts to report their volumes after the restore: %s.",
+			strings.Join(awaited[:min(len(awaited), shownSilent)], ", ")), err
+	}
+	dispute, err := tx.DisputeOf(c)
+	// A store that is unavailable may be gone for good. It does not hold back the only copy that any host has.
+	if err != nil || dispute != "" || !tx.SnapshotAdoptionPending() || p.d.cfg.Snapshots == nil ||
+		p.d.cfg.Snapshots.Off() != nil {
+		return dispute, err
+	}
+	for _, m := range c.Spec.Volumes {
+		if v, err := tx.Volume(state.VolumeRef{Project: c.Project, Name: m.Name}); err != nil || v.Review != nil {
+			return "Waiting for Kiosc to search the content store for snapshots after the restore.", err
+		}
+	}
+	return "", nil
 }
 
 // splitVolumesText explains why a container with volumes on these hosts cannot start.
@@ -331,6 +346,9 @@ func mountedVolumes(tx *state.Tx, c *state.Instance) ([]wire.Volume, error) {
 		return nil, err
 	}
 	if t, err := tx.LockingTransfer(c); err != nil || t.Locks() {
+		return nil, cmp.Or(err, errVolumeBusy)
+	}
+	if dispute, err := tx.DisputeOf(c); err != nil || dispute != "" {
 		return nil, cmp.Or(err, errVolumeBusy)
 	}
 	list := volumes(c.Spec.Volumes)

@@ -164,7 +164,11 @@ func (l *leadership) adoptAll(ctx context.Context) error {
 			}
 		}
 	}
-	_, err = l.cfg.Node.Propose(ctx, &state.SnapshotAdoptionEnded{})
+	ended := &state.SnapshotAdoptionEnded{}
+	if level, _ := l.store.FeatureLevel(); level >= state.Level7 {
+		ended.At = time.Now().UTC()
+	}
+	_, err = l.cfg.Node.Propose(ctx, ended)
 	return err
 }
 

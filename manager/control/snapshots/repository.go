@@ -55,7 +55,8 @@ type descriptor struct {
 }
 
 func descriptorOf(r *state.SnapshotRepository) descriptor {
-	replaced := state.Replacement{At: r.Replaced.At.UTC(), Snapshot: r.Replaced.Snapshot}
+	replaced := r.Replaced
+	replaced.At = replaced.At.UTC()
 	return descriptor{r.ProjectTitle, r.Owner, r.OwnerName, r.DeletedAt.UTC(), replaced}
 }
 

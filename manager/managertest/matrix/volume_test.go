@@ -124,6 +124,15 @@ func volumeActions(kind string, only []string, export, snapshot, update auth.Rig
 				"POST /volumes/restore" + path, "POST /volumes/cancel" + path},
 		},
 		{
+			name:  "use a copy",
+			right: update,
+			call: onVolume(kind, func(c *cell, a auth.Actor, v state.VolumeRef) error {
+				return c.Service.Volumes.UseCopy(c.ctx, a, v, copyHost)
+			}),
+			rest:  []string{"POST /volumes/api/use" + path + "/{copy host}"},
+			pages: []string{"POST /volumes/use" + path + " copy={copy host}"},
+		},
+		{
 			name:  "delete",
 			right: update,
 			call: onVolume(kind, func(c *cell, a auth.Actor, v state.VolumeRef) error {

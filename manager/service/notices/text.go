@@ -98,8 +98,11 @@ func words(n *state.Notice, project string) (title, text msg.Text) {
 		return msg.New("A volume of %s was replaced", n.About), join(msg.Stored(n.Reason, n.ReasonMsg),
 			"If you need the earlier data, restore a snapshot on the volume's page, or contact an administrator.")
 	case state.NoticeVolumeCopy:
-		return msg.New("A volume of %s has a second copy", n.About), join(msg.Stored(n.Reason, n.ReasonMsg),
-			"The app does not use this copy. You can download or discard it on the volume's page.")
+		return msg.New("A volume of %s has a conflict", n.About), join(msg.Stored(n.Reason, n.ReasonMsg),
+			"The app does not use this copy. You can download, use or discard it on the volume's page.")
+	case state.NoticeVolumeUndecided:
+		return msg.New("A volume of %s needs your decision", n.About), join(msg.Stored(n.Reason, n.ReasonMsg),
+			"Its apps do not start until you choose a copy or restore a snapshot on the volume's page.")
 	case state.NoticeVolumeFound:
 		return msg.New("A volume of %s was found", n.About),
 			join(msg.Stored(n.Reason, n.ReasonMsg), "Check that your files are up to date.")

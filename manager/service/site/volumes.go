@@ -61,7 +61,7 @@ func describeVolumes(tx *state.Tx, host *DockerHost, resources []wire.DockerVolu
 			if err != nil {
 				return err
 			}
-			out.Note = msg.New("%s This is a second copy, whose data may differ from the volume in use on %s.",
+			out.Note = msg.New("%s This is a conflict, whose data may differ from the volume in use on %s.",
 				out.Note, home.Name)
 		}
 	}

@@ -111,10 +111,10 @@ func (in *access) snapshot(v *Volume) error {
 	return in.use(v, auth.SnapshotOwnVolume, auth.SnapshotVolume)
 }
 
-// restore lets administrators recover a personal volume, but not roll back one that works.
+// restore lets administrators recover a personal volume, but not roll back one that works. It covers UseCopy, too.
 func (in *access) restore(v *Volume) error {
 	unavailable := v.Status == client.VolumeHostDown || v.Status == client.VolumeLost ||
-		v.Status == client.VolumeDeleted
+		v.Status == client.VolumeDeleted || v.Undecided
 	if unavailable && in.actor.Administers() {
 		return nil
 	}

@@ -70,8 +70,11 @@ func (s *Service) Discard(ctx context.Context, a auth.Actor, ref state.VolumeRef
 	}
 	e := event(a, &v, "volume_discard", msg.New("discard the conflicting copy of the volume {volume} on %s",
 		conflict.Host))
-	_, err = timeline.Act[any](ctx, s.cfg.Timeline,
-		&state.VolumeConflictDiscarded{Volume: v.VolumeRef, Node: conflict.HostID}, e)
+	c := &state.VolumeConflictDiscarded{Volume: v.VolumeRef, Node: conflict.HostID}
+	if v.Review != "" { // which implies the feature level
+		c.At = timeline.Now()
+	}
+	_, err = timeline.Act[any](ctx, s.cfg.Timeline, c, e)
 	return err
 }
 

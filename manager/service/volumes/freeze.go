@@ -1,6 +1,7 @@
 package volumes
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"io"
@@ -43,7 +44,7 @@ func (s *Service) Freezable(a auth.Actor, ref state.VolumeRef) (Volume, error) {
 			return fault.New(fault.Conflict, msg.New("The volume %s is being moved, restored or imported. Try again "+
 				"when that has finished.", v.Name))
 		}
-		return record.CheckComplete()
+		return cmp.Or(record.CheckComplete(), record.CheckReviewed())
 	})
 }
 

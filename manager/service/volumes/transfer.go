@@ -98,6 +98,8 @@ func (r *reader) cannotMove(v *Volume, t *state.VolumeTransfer) (why msg.Text, s
 	case v.Status == client.VolumeHostDown:
 		return msg.New("The Docker host %s is down. Wait for it, or restore a snapshot on another host.",
 			v.Host.Name), true
+	case v.Undecided:
+		return "The volume cannot move until one of its copies is chosen.", false
 	case t.Phase == state.TransferQueued && t.Status != state.TransferVisitorsText:
 		// Only the leader knows what the agents support.
 		return t.Status, strings.Contains(t.Status.String(), "needs a newer agent")

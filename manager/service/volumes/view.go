@@ -45,6 +45,10 @@ type Volume struct {
 	RecoverableUntil time.Time
 
 	Conflicts []client.VolumeConflict
+	// Review says why it is unclear which copy is the newest, after the restore of a backup. Undecided means that Kiosc
+	// waits for a user's choice.
+	Review    msg.Text
+	Undecided bool
 	// Transfer is the current or last one, if any.
 	Transfer *Transfer
 	// CannotMove says why the volume cannot leave a host that is being drained. Stays means that a drain does not
@@ -197,6 +201,7 @@ func (r *reader) current(info state.VolumeInfo) (v Volume, err error) {
 				client.VolumeConflict{Host: n.Name, HostID: id, Reachable: n.Health != state.Down})
 		}
 	}
+	v.Review, v.Undecided = record.ReviewText(), record.Undecided()
 	size, err := r.volumes.Size(&v.VolumeInfo)
 	if err != nil {
 		return v, err
