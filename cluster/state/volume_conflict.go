@@ -118,7 +118,12 @@ func (tx *Tx) releaseInstances(r VolumeRef, except string, at time.Time) error {
 	mounting, err := tx.InstancesMounting(r)
 	for _, in := range mounting {
 		switch active := in.Status.Active(); {
-		case in.Node == "" || in.Node == except || !active && (in.Status.Pending() || except == ""):
+		case in.Node == "" || in.Node == except:
+			continue
+		case in.Lost(): // the host removed its Docker container when the app moved away after the backup
+			in.again(at)
+			in.unplace()
+		case !active && (in.Status.Pending() || except == ""):
 			continue
 		case active && tx.hostIsUp(in.Node) && !tx.AwaitsVolumesOf(in.Node):
 			if in.Status.Pending() && in.Status.Action == Move {

@@ -15,9 +15,11 @@ import (
 	"kiosc/deploy/testbed"
 )
 
-// TestSoakConflicts_NewerEvidenceWins restores a backup from before a failover twice: with the store, and without it.
+// TestSoakConflicts_NewerEvidenceWins restores a backup from before a failover twice: with the current store, and
+// with a copy of the store from the same time.
 func TestSoakConflicts_NewerEvidenceWins(t *testing.T) {
-	s := snapshotSite{testbed.StartCluster(t, testbed.Options{Managers: 1, Agents: 2, Grace: 10 * time.Second})}
+	s := snapshotSite{testbed.StartCluster(t, testbed.Options{Managers: 1, Agents: 2, Grace: 10 * time.Second,
+		ManagerEnv: []string{testbed.SingleOrigin}})} // the load balancer has one port
 	manager, dir := s.Manager(1), t.TempDir()
 	backup, passphrase := filepath.Join(dir, "backup"), filepath.Join(dir, "passphrase")
 	require.NoError(t, os.WriteFile(passphrase, []byte("a long passphrase of the test"), 0o600))
@@ -85,7 +87,7 @@ func TestSoakConflicts_NewerEvidenceWins(t *testing.T) {
 		return s.volume("data").AwaitsDecision && len(s.Containers(app)) == 0
 	})
 	require.Contains(t, s.CLI("volume", "show", "Demo", "data"), "cannot tell which copy")
-	b := open(t, "http://"+manager.Addr)
+	b := open(t, balance(t, s.Managers()))
 	logIn(b)
 	b.inspect("volume-undecided", "/volumes/detail/"+s.Project()+"/data")
 	s.CLI("volume", "use", "Demo", "data", "d2", "--force")

@@ -96,3 +96,21 @@ func TestRestoredBackup_StopsTheAppUntilACopyIsChosen(t *testing.T) {
 		}
 	})
 }
+
+func TestRestoredBackup_RestartsAnAppThatItsFormerHostHasRemoved(t *testing.T) {
+	run(t, func(t *testing.T, f *fixture) {
+		d1, s := f.withSnapshot(state.SnapshotManual)
+		f.actAndWait("c1", state.Start)
+		d2 := f.volumeHost("d2", dataVolume)
+		f.Do(&state.VolumeRecordsRestored{})
+		d1.Lose("c1")
+		f.inventories()
+		require.True(t, f.read("c1").Lost())
+		s.ID, s.Node, s.Epoch, s.Time = strings.Repeat("b", 64), "d2", 2, time.Now()
+		f.Do(&state.SnapshotsAdopted{Repository: state.SnapshotRepository{ID: s.Repository, Volume: s.Volume},
+			Snapshots: []state.Snapshot{s}})
+		f.Do(&state.SnapshotAdoptionEnded{At: time.Now()})
+		f.connect(d2)
+		f.requireOn(d2, "c1")
+	})
+}
