@@ -190,7 +190,7 @@ func (r *reader) current(info state.VolumeInfo) (v Volume, err error) {
 	case record.Host == "" || record.Reserved:
 	case r.nodes[record.Host].Health == state.Down:
 		v.Status, v.Host = client.VolumeHostDown, r.nodes[record.Host]
-	case used:
+	case used && !record.Undecided(): // its instances only wait
 		v.Status, v.Host = client.VolumeInUse, r.nodes[record.Host]
 	default:
 		v.Status, v.Host = client.VolumeAvailable, r.nodes[record.Host]
