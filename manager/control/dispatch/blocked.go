@@ -56,6 +56,8 @@ func (s *orderStream) noteBlocked(list []wire.Blocked) error {
 		return nil
 	}
 	scarce := s.d.cfg.Scarce != nil && s.d.cfg.Scarce()
+	var valid []blockedAttempt
+	defer func() { s.lead.blocked.add(valid) }()
 	return s.d.store.View(func(tx *state.Tx) error {
 		sources := make(map[string]*blockedSource)
 		policies := make(map[string]egress.Policy)
@@ -77,7 +79,7 @@ func (s *orderStream) noteBlocked(list []wire.Blocked) error {
 			s.d.counts.block(b.Destination, max(1, b.Count))
 			// A report can arrive after a user has allowed its destination.
 			if tx.FeatureLevel() >= state.ReleaseA3110a68 && !scarce && !policies[b.Instance].Allows(b.Destination) {
-				s.lead.blocked.add(b.Instance, *source, b.Destination)
+				valid = append(valid, blockedAttempt{b.Instance, *source, b.Destination})
 			}
 		}
 		return nil
@@ -94,9 +96,22 @@ func sourceOf(tx *state.Tx, instance, node string) (*blockedSource, egress.Polic
 	return &blockedSource{in.Project, node, policy.String(), in.Status.Generation}, policy, err
 }
 
-func (all *blockedAttempts) add(instance string, source blockedSource, d egress.Destination) {
+type blockedAttempt struct {
+	instance    string
+	source      blockedSource
+	destination egress.Destination
+}
+
+// add takes a whole report, so that a concurrent commit cannot split it into two commands.
+func (all *blockedAttempts) add(report []blockedAttempt) {
 	all.mu.Lock()
 	defer all.mu.Unlock()
+	for _, one := range report {
+		all.addLocked(one.instance, one.source, one.destination)
+	}
+}
+
+func (all *blockedAttempts) addLocked(instance string, source blockedSource, d egress.Destination) {
 	b := all.of[instance]
 	if b == nil {
 		if len(all.of) >= maxBlockedInstances {
