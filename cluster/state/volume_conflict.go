@@ -94,6 +94,7 @@ func (c *VolumeCopyChosen) apply(tx *Tx) (any, error) {
 	if v.Repository != "" || tx.SnapshotAdoptionPending() && !tx.FinalSnapshotsOff() {
 		r, unreadable := tx.ensureRepository(&v, c.At)
 		r.RecoveryPoint, r.Replaced, r.Changed, r.Substitute = Snapshot{}, Replacement{At: c.At, Node: c.Node}, true, false
+		r.SkippedPoint = time.Time{}
 		err = errors.Join(err, unreadable, r.save(tx))
 	}
 	if t.Active() {

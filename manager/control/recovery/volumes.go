@@ -111,6 +111,8 @@ func (a *assessment) judge(v *state.Volume, r *state.SnapshotRepository, behind 
 	}
 	vanished := slices.ContainsFunc(a.vanished, func(s state.Snapshot) bool { return s.ID == r.RecoveryPoint.ID })
 	switch {
+	case v.Undecided():
+		return "Kiosc cannot tell which of its copies is the newest.", "Choose a copy on the volume's page."
 	case vanished:
 		return "Its recovery point is missing from the content store.", "Run \"kiosc store verify\"."
 	case r.Unprotected() && v.Lost:
