@@ -20,6 +20,7 @@ func (a *Agent) transferHandlers() transfer.Handlers {
 	transfer.Handle(h, a.install)
 	transfer.Handle(h, a.buildEnvironment)
 	a.handleSnapshotJobs(h)
+	transfer.Handle(h, a.restoreSnapshotPath)
 	return h
 }
 

@@ -153,6 +153,7 @@ func TestGermanPagesHaveNoEnglish(t *testing.T) {
 		"/kioscadmin/overview/data-mounts", "/kioscadmin/overview/announcements", "/kioscadmin/overview/settings",
 		"/kioscadmin/overview/tasks", "/kioscadmin/overview/remote", "/timeline/site",
 		"/volumes/", "/volumes/project/PROJECT", "/volumes/detail/PROJECT/data", "/volumes/import/PROJECT/data",
+		"/volumes/files/PROJECT/data",
 		"/operations/project/PROJECT", "/kioscadmin/overview/operations?all=true",
 		"/project/network/PROJECT", "/kioscadmin/overview/network",
 		"/kioscadmin/overview/volumes", "/kioscadmin/overview/backups", hostPage,

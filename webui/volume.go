@@ -21,6 +21,7 @@ const volumeParams = "/:project/:volume"
 func (ui *UI) registerVolumes(app *fiber.App) {
 	ui.registerVolumeLists(app)
 	ui.registerVolumeActions(app)
+	ui.registerVolumeFiles(app)
 	app.Get("/volumes/detail"+volumeParams, ui.page(ui.volume))
 	ui.registerFollowed(app, "/volumes/detail"+volumeParams, ui.volumeContent)
 }

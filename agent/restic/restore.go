@@ -30,7 +30,11 @@ func restore(conn *helper.Conn, args []string) error {
 	if err != nil {
 		return err
 	}
-	command := []string{"restore", "--no-lock", "--quiet", "--target=/", args[0]}
+	selected, partial, err := selection(args[0])
+	if err != nil {
+		return err
+	}
+	command := append([]string{"restore", "--no-lock", "--quiet", "--target=/"}, selected...)
 	if help, _ := exec.Command("restic", "restore", "--help").Output(); bytes.Contains(help, []byte("--sparse")) {
 		command, size = append(command, "--sparse"), 0 // since restic 0.15
 	}
@@ -52,6 +56,9 @@ func restore(conn *helper.Conn, args []string) error {
 		said.add(line)
 	}, command...)
 	if err != nil && !onlyForbidden {
+		if partial && exitCode(err) != 0 {
+			return errPath
+		}
 		return said.explain("restore", err)
 	}
 	volume, err := os.Open(transfer.SnapshotPath)

@@ -1,4 +1,4 @@
-// Package volumefs copies, exports, imports and seals the files of a volume. It runs in helper containers.
+// Package volumefs copies, exports, imports, browses and seals the files of a volume. It runs in helper containers.
 //
 // Copies and exports preserve owners, modes, times, symbolic and hard links, FIFOs, holes, ACLs, file capabilities and
 // user.* attributes, including those of the top directory. They omit device nodes, and exports also omit sockets.

@@ -58,7 +58,7 @@ func (n *node) open(flags int) (int, error) {
 }
 
 // procPath is for the xattr calls, which have no variants that take a directory before Linux 6.13.
-func (n *node) procPath() string { return "/proc/self/fd/" + strconv.Itoa(n.dir) + "/" + n.name }
+func (n *node) procPath() string { return fdPath(n.dir) + "/" + n.name }
 
 // describe returns the entry for n.stat.
 func (n *node) describe() (e entry, err error) {
@@ -142,7 +142,7 @@ func (n *node) apply(e *entry) error {
 			return fmt.Errorf("setting extended attributes: %w", err)
 		}
 		if changed = changed || replaced || n.stat.Mode != e.Mode; changed {
-			if err := unix.Fchmodat(n.dir, n.name, e.Mode&0o7777, 0); err != nil {
+			if err := n.chmod(e.Mode & 0o7777); err != nil {
 				return fmt.Errorf("setting the mode: %w", err)
 			}
 		}
@@ -155,6 +155,16 @@ func (n *node) apply(e *entry) error {
 		return fmt.Errorf("setting the times: %w", err)
 	}
 	return n.refresh()
+}
+
+// chmod never follows a symbolic link, for which fchmodat has no flag before Linux 6.6.
+func (n *node) chmod(mode uint32) error {
+	fd, err := n.open(unix.O_PATH)
+	if err != nil {
+		return err
+	}
+	defer unix.Close(fd)
+	return unix.Chmod(fdPath(fd), mode)
 }
 
 func (n *node) setXattrs(want []xattr) (changed bool, err error) {

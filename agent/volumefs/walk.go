@@ -122,9 +122,12 @@ type walker struct {
 	links map[xxh3.Uint128]string
 }
 
-func (w *walker) run(root int) error {
-	w.path, w.links = []byte("."), make(map[xxh3.Uint128]string)
-	return at(w.path, w.walk(&node{dir: root, name: "."}))
+func (w *walker) run(root int) error { return w.runAt(&node{dir: root, name: "."}, ".") }
+
+// runAt visits a file or a tree as if it had a path.
+func (w *walker) runAt(n *node, path string) error {
+	w.path, w.links = []byte(path), make(map[xxh3.Uint128]string)
+	return at([]byte(path), w.walk(n))
 }
 
 func (w *walker) walk(n *node) error {

@@ -3,7 +3,7 @@
 //
 // Invariants:
 //   - At most one job writes to a volume, and only while no app mounts it. A new job replaces an earlier one, whose
-//     manager may be gone.
+//     manager may be gone. Only the placement of single files runs beside apps, and it waits for an earlier job.
 //   - The helpers of a move keep running between its passes, so the final pass starts immediately and knows what has
 //     changed. Without them, it compares all content.
 package volumejobs
@@ -73,6 +73,7 @@ func (j *Jobs) Register(h transfer.Handlers) {
 	transfer.Handle(h, j.export)
 	transfer.Handle(h, j.importArchive)
 	transfer.Handle(h, j.applyStaging)
+	j.registerFiles(h)
 	transfer.Handle(h, func(ctx context.Context, _ *transfer.Task, job transfer.RemoveStaging) (struct{}, error) {
 		return struct{}{}, j.engine.RemoveStaging(ctx, job.Volume)
 	})
@@ -152,10 +153,14 @@ func (j *Jobs) resume(key slot, move string) *session {
 
 // start starts a session once the previous one in its slot is gone.
 func (j *Jobs) start(key slot, h engine.Helper) *session {
-	ctx, cancel := context.WithCancelCause(j.ctx)
-	s := &session{requests: make(chan *request), cancel: cancel, gone: make(chan struct{})}
 	j.mu.Lock()
 	defer j.mu.Unlock()
+	return j.startLocked(key, h)
+}
+
+func (j *Jobs) startLocked(key slot, h engine.Helper) *session {
+	ctx, cancel := context.WithCancelCause(j.ctx)
+	s := &session{requests: make(chan *request), cancel: cancel, gone: make(chan struct{})}
 	if s.err = context.Cause(ctx); s.err != nil {
 		close(s.gone)
 		return s

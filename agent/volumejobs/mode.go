@@ -34,12 +34,18 @@ const (
 	opExport
 	opImport
 	opReplace
+	opReadFiles
+	opUploadFiles
+	opPlaceFiles
 )
 
 type command struct {
 	Op     operation
 	Final  bool
 	Import volumefs.ImportOptions
+	Read   transfer.ReadFiles
+	Upload transfer.UploadFiles
+	Place  transfer.Placement
 }
 
 // status is a helper's report. A result ends the operation's output.
@@ -129,6 +135,12 @@ func (w *worker) run(c command, conn io.ReadWriter) (result transfer.VolumeResul
 		return volumefs.Import(targetDir, conn, c.Import, &w.progress)
 	case opReplace:
 		return volumefs.Replace(targetDir, sourceDir, &w.progress)
+	case opReadFiles:
+		return result, volumefs.Read(conn, sourceDir, c.Read.Query, c.Read.Content, &w.progress)
+	case opUploadFiles:
+		return volumefs.Upload(targetDir, conn, c.Upload.Archive, c.Upload.MaxBytes, &w.progress)
+	case opPlaceFiles:
+		return result, volumefs.Place(conn, targetDir, sourceDir, c.Place, &w.progress)
 	}
 	return result, fmt.Errorf("unknown operation %d", c.Op)
 }

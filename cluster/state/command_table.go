@@ -181,6 +181,7 @@ var commandTable = []commandRow{
 	row[BlobsVerified](298, 7, harmless),
 	row[ContentVerified](299, 7, harmless),
 	row[DeploymentDraftSaved](300, 7, harmless),
+	row[VolumeWritten](310, 7, harmless),
 }
 
 // trait is a set of optional properties of a command.

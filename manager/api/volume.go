@@ -104,6 +104,7 @@ func (a *API) registerVolumes(app *fiber.App) {
 		in:      client.EraseVolumesInput{},
 		out:     []client.Volume{},
 	})
+	a.registerVolumeFiles(api, volume)
 	api.All("/*", notFound)
 }
 

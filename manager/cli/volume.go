@@ -19,7 +19,8 @@ import (
 func newVolume() *cobra.Command {
 	cmd := &cobra.Command{Use: "volume", Short: "Manage volumes and their snapshots"}
 	addCommands(cmd, userGroup, newVolumeList(), newVolumeShow(), newVolumeSnapshot(), newVolumeRestore(),
-		newVolumeExport(), newVolumeImport(), newVolumeCancel(), newVolumeUse(), newVolumeRemove())
+		newVolumeExport(), newVolumeImport(), newVolumeCancel(), newVolumeUse(), newVolumeRemove(), newVolumeFiles(),
+		newVolumeGet(), newVolumePut())
 	addCommands(cmd, adminGroup, newVolumeMove(), newVolumeErase())
 	return cmd
 }
@@ -27,9 +28,11 @@ func newVolume() *cobra.Command {
 // volumeRef is a volume's name and the UUID of its project.
 type volumeRef struct{ project, name string }
 
-// volumeCommand completes a command whose first arguments are PROJECT VOLUME. run receives the others.
-func volumeCommand(cmd *cobra.Command,
-	run func(cmd *cobra.Command, c *connection, v volumeRef, args []string) error) *cobra.Command {
+// volumeRun receives the arguments after PROJECT VOLUME.
+type volumeRun func(cmd *cobra.Command, c *connection, v volumeRef, args []string) error
+
+// volumeCommand completes a command whose first arguments are PROJECT VOLUME.
+func volumeCommand(cmd *cobra.Command, run volumeRun) *cobra.Command {
 	var user string
 	cmd.Long += "\n\nIn VOLUME, {user} is replaced with your user ID, or that of --user."
 	cmd.Flags().StringVar(&user, "user", "", "owner of the personal volume, if VOLUME contains {user}")

@@ -18,13 +18,19 @@ import (
 const transferHelp = "The command waits, shows progress on standard error, and exits with 1 if the transfer fails or " +
 	"is canceled. Ctrl-C only stops waiting; to cancel the transfer, use \"kiosc volume cancel\"."
 
+type transferStart func(*cobra.Command, *connection, volumeRef, []string) (client.VolumeTransfer, error)
+
 // transferCommand completes a command that starts a transfer and follows it.
-func transferCommand(cmd *cobra.Command,
-	start func(*cobra.Command, *connection, volumeRef, []string) (client.VolumeTransfer, error)) *cobra.Command {
+func transferCommand(cmd *cobra.Command, start transferStart) *cobra.Command {
+	return volumeCommand(cmd, followTransfer(cmd, start))
+}
+
+// followTransfer adds the help and the flag for following a transfer.
+func followTransfer(cmd *cobra.Command, start transferStart) volumeRun {
 	var detach bool
 	cmd.Long += "\n\n" + transferHelp
 	cmd.Flags().BoolVar(&detach, "detach", false, "start the transfer without waiting for it")
-	return volumeCommand(cmd, func(cmd *cobra.Command, c *connection, v volumeRef, args []string) error {
+	return func(cmd *cobra.Command, c *connection, v volumeRef, args []string) error {
 		t, err := start(cmd, c, v, args)
 		if err == nil && !detach {
 			t, err = c.awaitTransfer(cmd.Context(), v, t, cmd.ErrOrStderr())
@@ -36,7 +42,7 @@ func transferCommand(cmd *cobra.Command,
 			_, err := fmt.Fprintln(w, plain(transferProgress(t)))
 			return err
 		})(t, err)
-	})
+	}
 }
 
 func (c *connection) awaitTransfer(ctx context.Context, v volumeRef, t client.VolumeTransfer,
@@ -114,7 +120,7 @@ func newVolumeMove() *cobra.Command {
 func newVolumeRestore() *cobra.Command {
 	var in client.RestoreVolumeInput
 	var force bool
-	cmd := transferCommand(&cobra.Command{
+	cmd := &cobra.Command{
 		Use:   "restore PROJECT VOLUME [SNAPSHOT]",
 		Short: "Restore a volume from a snapshot",
 		Long: "Replaces a volume's files with a snapshot, by default its recovery point, and restarts its apps.\n" +
@@ -122,7 +128,9 @@ func newVolumeRestore() *cobra.Command {
 			"is restored on another host, and the old copy is kept as a conflict.",
 		Example: "  kiosc volume restore Mice course --force\n  kiosc volume restore Mice course 4f2a91c0 --force",
 		Args:    cobra.RangeArgs(2, 3),
-	}, func(cmd *cobra.Command, c *connection, ref volumeRef, args []string) (t client.VolumeTransfer, err error) {
+	}
+	whole := followTransfer(cmd, func(cmd *cobra.Command, c *connection, ref volumeRef,
+		args []string) (t client.VolumeTransfer, err error) {
 		in.Snapshot = strings.Join(args, "")
 		if !force {
 			if err := c.confirmRestore(cmd.Context(), ref, in.Snapshot); err != nil {
@@ -133,7 +141,7 @@ func newVolumeRestore() *cobra.Command {
 	})
 	cmd.Flags().BoolVar(&force, "force", false, "confirm that changes since the snapshot are discarded")
 	cmd.Flags().StringVar(&in.Host, "host", "", "target for a volume without a working host (administrators)")
-	return cmd
+	return volumeCommand(cmd, withPathRestore(cmd, &force, whole))
 }
 
 // confirmRestore refuses a restore that would discard data.

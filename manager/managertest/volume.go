@@ -74,6 +74,7 @@ type VolumeHosts struct {
 	broken    bool
 	stalled   bool
 	hold      func(context.Context)
+	files     volumeFiles
 }
 
 type hostVolume struct {
@@ -175,8 +176,9 @@ func (h *VolumeHosts) Run(ctx context.Context, node string, call transfer.Call) 
 		h.mu.Lock()
 		defer h.mu.Unlock()
 		delete(h.archives, hostVolume{node, job.Volume})
-		return 0, nil
+		return 0, h.files.remove(job.Volume)
 	})
+	h.handleFiles(jobs)
 	manager, agent := net.Pipe()
 	var serving sync.WaitGroup
 	defer serving.Wait()
@@ -198,29 +200,38 @@ func (*VolumeHosts) KeepDeleted() time.Duration { return KeepDeleted }
 
 // Take implements volumes.Snapshots.
 func (h *VolumeHosts) Take(ctx context.Context, _ auth.Actor, v state.VolumeRef, pause bool,
-	e state.Event) (s state.Snapshot, _ error) {
+	e state.Event) (state.Snapshot, error) {
+	taken, err := h.next(ctx, v, state.SnapshotManual)
+	if err != nil {
+		return state.Snapshot{}, err
+	}
+	taken.Snapshot.Consistent = pause
+	recorded, err := state.Record(e, taken)
+	if err == nil {
+		_, err = h.Site.Node.Propose(ctx, recorded)
+	}
+	return taken.Snapshot, err
+}
+
+// next saves a volume's content, and returns the command that records the snapshot.
+func (h *VolumeHosts) next(ctx context.Context, v state.VolumeRef,
+	reason state.SnapshotReason) (*state.SnapshotTaken, error) {
 	created := &state.SnapshotRepositoryCreated{ID: uuid.NewString(), Volume: v}
 	if _, err := h.Site.Node.Propose(ctx, created); err != nil {
-		return s, err
+		return nil, err
 	}
 	var record state.Volume
 	h.Site.View(func(tx *state.Tx) (err error) {
 		record, err = tx.Volume(v)
 		return err
 	})
-	taken := h.snapshot(state.Snapshot{
+	return h.snapshot(state.Snapshot{
 		Volume:     v,
 		Repository: record.Repository,
-		Reason:     state.SnapshotManual,
+		Reason:     reason,
 		Node:       record.Host,
 		Epoch:      record.Epoch,
-		Consistent: pause,
-	})
-	recorded, err := state.Record(e, taken)
-	if err == nil {
-		_, err = h.Site.Node.Propose(ctx, recorded)
-	}
-	return taken.Snapshot, err
+	}), nil
 }
 
 // Start implements volumes.Snapshots.
@@ -275,6 +286,7 @@ func (h *VolumeHosts) snapshot(s state.Snapshot) *state.SnapshotTaken {
 	archive := h.archives[hostVolume{s.Node, transfer.Volume{Project: s.Volume.Project, Name: s.Volume.Name}}]
 	s.ID, s.Time = fmt.Sprintf("%x", sha256.Sum256([]byte(uuid.NewString()))), time.Now().UTC()
 	s.Bytes, h.snapshots[s.ID] = int64(len(archive)), archive
+	h.files.save(h.Site.T, &s)
 	return &state.SnapshotTaken{Snapshot: s}
 }
 

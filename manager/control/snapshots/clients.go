@@ -88,6 +88,11 @@ func errMissing(key string) error {
 
 // restic runs restic on this manager. It reaches the repository on a loopback port, with a one-time password.
 func (r *repository) restic(ctx context.Context, a access, args ...string) error {
+	return r.resticTo(ctx, a, nil, args...)
+}
+
+// resticTo is restic with a writer for its standard output, which is optional.
+func (r *repository) resticTo(ctx context.Context, a access, stdout io.Writer, args ...string) error {
 	program, err := findRestic()
 	if err != nil {
 		return err
@@ -120,7 +125,10 @@ func (r *repository) restic(ctx context.Context, a access, args ...string) error
 		"TMPDIR=" + os.TempDir(),
 		"GOMAXPROCS=2", // the manager needs the rest
 	}
-	cmd.Stderr, cmd.WaitDelay = &output, time.Second
+	cmd.Stdout, cmd.Stderr = stdout, &output
+	if stdout == nil { // otherwise, the delay would cut off the output for a slow reader
+		cmd.WaitDelay = time.Second
+	}
 	var exit *exec.ExitError
 	switch err := cmd.Run(); {
 	case err != nil && ctx.Err() != nil:

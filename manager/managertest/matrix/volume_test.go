@@ -9,6 +9,7 @@ import (
 	"kiosc/cluster/fault"
 	"kiosc/cluster/state"
 	"kiosc/manager/auth"
+	"kiosc/manager/client"
 	"kiosc/manager/managertest"
 	"kiosc/manager/service/volumes"
 )
@@ -100,6 +101,28 @@ func volumeActions(kind string, only []string, export, snapshot, update auth.Rig
 			}),
 			rest:  []string{"POST /volumes/api/export" + path},
 			pages: []string{"POST /volumes/export" + path},
+		},
+		{
+			name:  "read files",
+			right: export,
+			call: onVolume(kind, func(c *cell, a auth.Actor, v state.VolumeRef) error {
+				_, err := c.Service.Volumes.Files(c.ctx, a, v, client.VolumeFilesInput{})
+				return err
+			}),
+			rest:  []string{"POST /volumes/api/files" + path, "POST /volumes/api/download" + path},
+			pages: []string{"GET /volumes/files" + path, "POST /volumes/download" + path},
+		},
+		{
+			name:  "write files",
+			right: update,
+			call: onVolume(kind, func(c *cell, a auth.Actor, v state.VolumeRef) error {
+				_, err := c.Service.Volumes.Upload(c.ctx, a, v, client.VolumeUploadInput{Path: "a"}, strings.NewReader(""))
+				return err
+			}),
+			rest: []string{"POST /volumes/api/upload" + path + " file:path=a",
+				"POST /volumes/api/restore-path" + path + ` {"path":"a"}`},
+			pages: []string{"POST /volumes/upload" + path + " file:replace=true",
+				"POST /volumes/restore-path" + path + "?path=a"},
 		},
 		{
 			name:  "snapshot",

@@ -152,24 +152,7 @@ func checkStillOn(v *Volume, host *state.Node) error {
 
 func (s *Service) upload(ctx context.Context, host *state.Node, job transfer.ImportVolume, archive io.Reader) error {
 	source := &uploadReader{Reader: archive}
-	var opened atomic.Bool
-	err := s.cfg.Runner.Run(ctx, host.ID, transfer.Call{
-		Job: job,
-		Stream: func(_ context.Context, stream *transfer.Stream) error {
-			if opened.Swap(true) {
-				return errSecondStream
-			}
-			// The agent may stop reading at the archive's trailer, so only the job's result explains a failed write.
-			if _, _ = io.CopyBuffer(stream, source, make([]byte, chunkSize)); source.failed {
-				return errUpload
-			}
-			return nil
-		},
-	})
-	var rest int64
-	if err == nil {
-		rest, _ = io.CopyN(io.Discard, source, maxPadding+1) // source records its errors
-	}
+	rest, err := s.send(ctx, host.ID, transfer.Call{Job: job}, source)
 	failure, reported := errors.AsType[*transfer.Failure](err)
 	switch {
 	case source.failed:
@@ -182,14 +165,36 @@ func (s *Service) upload(ctx context.Context, host *state.Node, job transfer.Imp
 	return hostError(host.Name, err)
 }
 
+// send runs a job with an upload as its data stream. rest counts what the job has left unread, up to maxPadding + 1.
+func (s *Service) send(ctx context.Context, node string, call transfer.Call, source *uploadReader) (rest int64,
+	err error) {
+	var opened atomic.Bool
+	call.Stream = func(_ context.Context, stream *transfer.Stream) error {
+		if opened.Swap(true) {
+			return errSecondStream
+		}
+		// The agent may stop reading at the archive's trailer, so only the job's result explains a failed write.
+		if _, _ = io.CopyBuffer(stream, source, make([]byte, chunkSize)); source.failed {
+			return errUpload
+		}
+		return nil
+	}
+	if err = s.cfg.Runner.Run(ctx, node, call); err == nil {
+		rest, _ = io.CopyN(io.Discard, source, maxPadding+1) // source records its errors
+	}
+	return rest, err
+}
+
 // uploadReader distinguishes an interrupted upload from a failure of the Docker host.
 type uploadReader struct {
 	io.Reader
+	read   int64
 	failed bool
 }
 
 func (u *uploadReader) Read(p []byte) (int, error) {
 	n, err := u.Reader.Read(p)
+	u.read += int64(n)
 	u.failed = u.failed || err != nil && err != io.EOF
 	return n, err
 }

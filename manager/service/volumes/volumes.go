@@ -1,16 +1,19 @@
-// Package volumes implements the use cases for volumes: listing, snapshots, restores, moves, export, import, conflicts
-// and deletion. The leader executes the transfers that it requests.
+// Package volumes implements the use cases for volumes: listing, snapshots, restores, moves, export, import, single
+// files, conflicts and deletion. The leader executes the transfers that it requests.
 //
 // Invariants:
 //   - The files of a personal volume, of its snapshots and of its conflicts go only to its user, or back into the same
 //     volume. No role changes that, and neither does the admin socket.
 //   - Nothing is exported before its timeline event is stored, and a failed export never ends like a complete one.
-//   - An import changes a volume only after the whole archive is in a staging volume.
+//   - An import changes a volume only after the whole archive is in a staging volume. The same holds for an upload
+//     and for the restore of a path, which replace nothing before its safety snapshot is stored.
+//   - No error or log line of the file browser has a path, and no event has one of a personal volume.
 package volumes
 
 import (
 	"context"
 	"errors"
+	"io"
 	"log/slog"
 	"time"
 
@@ -36,6 +39,11 @@ type Snapshots interface {
 	Start(ctx context.Context, a auth.Actor, v state.VolumeRef, pause bool, e state.Event) (string, error)
 	Restore(ctx context.Context, s state.Snapshot, node string, into transfer.Volume,
 		progress func(transfer.Progress)) error
+	// ReadFiles writes what transfer.ReadFiles would for a snapshot.
+	ReadFiles(ctx context.Context, s state.Snapshot, query transfer.FileQuery, content bool, w io.Writer) error
+	RestorePath(ctx context.Context, s state.Snapshot, path []byte, node string, into transfer.Volume) error
+	// TakeSafetyFor takes a snapshot of files that the actor is about to overwrite.
+	TakeSafetyFor(ctx context.Context, a auth.Actor, v state.VolumeRef) (state.Snapshot, error)
 	Erase(ctx context.Context, v state.VolumeRef) error
 	// AwaitFinal waits a few seconds for the final snapshot of a deleted volume, unless that fails.
 	AwaitFinal(ctx context.Context, v state.VolumeRef)
@@ -59,6 +67,8 @@ type Service struct {
 	cfg     Config
 	store   *state.Store
 	streams *limiter.Limiter // exports and imports, by user ID
+	// snapshotReads are the listings and downloads of files in snapshots, by user ID.
+	snapshotReads *limiter.Limiter
 }
 
 // New returns a Service.
@@ -69,7 +79,12 @@ func New(cfg Config) *Service {
 	if cfg.Snapshots == nil {
 		cfg.Snapshots = noHosts{}
 	}
-	return &Service{cfg: cfg, store: cfg.Node.Store(), streams: limiter.NewFair(maxStreams, maxUserStreams)}
+	return &Service{
+		cfg:           cfg,
+		store:         cfg.Node.Store(),
+		streams:       limiter.NewFair(maxStreams, maxUserStreams),
+		snapshotReads: limiter.NewFair(maxSnapshotReads, maxUserSnapshotReads),
+	}
 }
 
 // event returns a timeline event whose description names {volume}. Guests do not see those of personal volumes.
@@ -116,6 +131,18 @@ func (noHosts) Take(context.Context, auth.Actor, state.VolumeRef, bool, state.Ev
 
 func (noHosts) Start(context.Context, auth.Actor, state.VolumeRef, bool, state.Event) (string, error) {
 	return "", errNoSnapshots
+}
+
+func (noHosts) ReadFiles(context.Context, state.Snapshot, transfer.FileQuery, bool, io.Writer) error {
+	return errNoSnapshots
+}
+
+func (noHosts) RestorePath(context.Context, state.Snapshot, []byte, string, transfer.Volume) error {
+	return errNoSnapshots
+}
+
+func (noHosts) TakeSafetyFor(context.Context, auth.Actor, state.VolumeRef) (state.Snapshot, error) {
+	return state.Snapshot{}, errNoSnapshots
 }
 
 func (noHosts) Restore(context.Context, state.Snapshot, string, transfer.Volume, func(transfer.Progress)) error {

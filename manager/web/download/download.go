@@ -27,6 +27,15 @@ func Send(c *fiber.Ctx, name, contentType string, body io.ReadCloser) error {
 	return nil
 }
 
+// SendUntrusted is Send for a file that an app has written. A browser that displays it nevertheless runs no scripts,
+// and not in Kiosc's origin.
+func SendUntrusted(c *fiber.Ctx, name, contentType string, body io.ReadCloser) error {
+	c.Set(fiber.HeaderContentSecurityPolicy, "default-src 'none'; sandbox allow-downloads")
+	c.Set(fiber.HeaderXContentTypeOptions, "nosniff")
+	c.Set(fiber.HeaderCacheControl, "no-store")
+	return Send(c, name, contentType, body)
+}
+
 // deadlineBody renews the connection's write deadline for each chunk.
 type deadlineBody struct {
 	body io.ReadCloser

@@ -42,7 +42,7 @@ var (
 
 // uploadPrefixes begin the paths whose handlers stream the request body. Server must serve them.
 var uploadPrefixes = []string{"/files/", "/volumes/import/", "/volumes/api/import/", "/containers/import/",
-	"/containers/api/versions/import/", "/publish/"}
+	"/containers/api/versions/import/", "/publish/", "/volumes/upload/", "/volumes/api/upload/"}
 
 // IsUpload reports whether a request target belongs to Server.
 func IsUpload(target string) bool {
