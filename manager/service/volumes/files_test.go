@@ -69,7 +69,7 @@ func TestFiles_PersonalVolumesStayPrivate(t *testing.T) {
 	s.requireFile("shared.txt", "", "shared")
 
 	events := func(user string) string {
-		list, _, err := s.Site.Service.Timeline.List(s.as(user), s.Project, timeline.Filter{}, timeline.Page{})
+		list, err := s.Site.Service.Timeline.List(s.as(user), s.Project, timeline.Filter{})
 		require.NoError(t, err)
 		text, err := json.Marshal(list)
 		require.NoError(t, err)
@@ -122,9 +122,10 @@ func TestUpload_RespectsWhatHappensMeanwhile(t *testing.T) {
 	move := func() { _, _ = s.Move(t.Context(), s.as("root"), s.data, s.otherHost) }
 	require.ErrorContains(t, upload("late", move), "in progress")
 	s.CompleteTransfer(s.data, s.otherHost)
+	third := s.AddHost("docker-3")
 	require.ErrorContains(t, upload("late", func() {
-		_, _ = s.Move(t.Context(), s.as("root"), s.data, managertest.Host)
-		s.CompleteTransfer(s.data, managertest.Host)
+		_, _ = s.Move(t.Context(), s.as("root"), s.data, third)
+		s.CompleteTransfer(s.data, third)
 	}), "was moved")
 	require.NoFileExists(t, filepath.Join(s.hosts.Dir(s.data), "late"))
 }
