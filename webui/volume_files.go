@@ -28,7 +28,7 @@ func (ui *UI) registerVolumeFiles(app *fiber.App) {
 	for name, h := range map[string]fiber.Handler{
 		"download":     ui.page(ui.browsing(ui.downloadFromVolume)),
 		"restore-path": ui.page(ui.browsing(ui.restoreVolumePath)),
-		"upload":       ui.uploading(ui.browsing(ui.uploadToVolume)),
+		"upload":       ui.uploading(closing(ui.browsing(ui.uploadToVolume))),
 	} {
 		app.Get("/volumes/"+name+volumeParams, ui.page(ui.buttonOn(page)))
 		app.Post("/volumes/"+name+volumeParams, h)

@@ -50,6 +50,14 @@ func (ui *UI) restoreVolumePath(v *request, at fileLocation) error {
 	return ui.fileWritten(v, at.parent(), msg.New("Restored %s.", written.Path), written)
 }
 
+// closing wraps a handler that may leave a part of the body unread.
+func closing(h handler) handler {
+	return func(v *request) error {
+		v.Context().SetConnectionClose()
+		return h(v)
+	}
+}
+
 func (ui *UI) uploadToVolume(v *request, folder fileLocation) error {
 	var written client.VolumeWrite
 	_, err := incoming.Form(v.Ctx, func(fields map[string]string, f incoming.File) (err error) {
@@ -71,7 +79,6 @@ func (ui *UI) uploadToVolume(v *request, folder fileLocation) error {
 		err = fault.New(fault.Conflict, "The folder already has a file with this name. Select “Replace an existing "+
 			"file”, and upload it again.")
 	}
-	v.Context().SetConnectionClose() // the rest of the body is unread
 	return ui.fileRefused(v, folder, err)
 }
 

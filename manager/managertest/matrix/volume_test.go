@@ -121,8 +121,7 @@ func volumeActions(kind string, only []string, export, snapshot, update auth.Rig
 			}),
 			rest: []string{"POST /volumes/api/upload" + path + " file:path=a",
 				"POST /volumes/api/restore-path" + path + ` {"path":"a"}`},
-			pages: []string{"POST /volumes/upload" + path + " file:replace=true",
-				"POST /volumes/restore-path" + path + "?path=a"},
+			pages: []string{"POST /volumes/upload" + path + " file:replace=true", "POST /volumes/restore-path" + path},
 		},
 		{
 			name:  "snapshot",

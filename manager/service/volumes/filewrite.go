@@ -26,6 +26,7 @@ const placeTimeout = 24 * time.Hour
 type fileWrite struct {
 	from, to          filePath
 	replace, uploaded bool
+	folder            bool // for an upload
 	fill              func(staging transfer.Volume) error
 	event             state.Event
 }
@@ -64,6 +65,7 @@ func (s *Service) Upload(ctx context.Context, a auth.Actor, ref state.VolumeRef,
 		to:       to,
 		replace:  in.Replace,
 		uploaded: true,
+		folder:   in.Archive,
 		fill:     func(staging transfer.Volume) error { return s.uploadFiles(ctx, &v, staging, in.Archive, content) },
 		event:    fileEvent(a, &v, "volume_upload", "upload files into the volume {volume}", to),
 	})
@@ -99,12 +101,12 @@ func (s *Service) RestorePath(ctx context.Context, a auth.Actor, ref state.Volum
 	if err != nil {
 		return out, err
 	}
-	from, err := parseDestination(in.Path)
-	if err != nil {
-		return out, err
-	}
 	snapshot, err := snapshotOf(&v, in.Snapshot)
 	if err := cmp.Or(err, s.cfg.Snapshots.OffOn(v.Host.ID)); err != nil {
+		return out, err
+	}
+	from, err := parseDestination(in.Path)
+	if err != nil {
 		return out, err
 	}
 	saved, err := s.listFiles(ctx, a, fileSource{&v, snapshot}, transfer.FileQuery{Path: []byte(from)})
@@ -140,10 +142,12 @@ func (s *Service) write(ctx context.Context, a auth.Actor, v *Volume, record *st
 	}
 	defer end()
 	out.Path = w.to.String()
-	_, err = s.listFiles(ctx, a, fileSource{Volume: v}, transfer.FileQuery{Path: []byte(w.to)})
+	existing, err := s.listFiles(ctx, a, fileSource{Volume: v}, transfer.FileQuery{Path: []byte(w.to)})
 	switch out.Replaced = err == nil; {
 	case out.Replaced && !w.replace:
 		return out, ErrFileExists
+	case out.Replaced && w.uploaded && w.folder != (existing.File.Type == transfer.FileFolder):
+		return out, fileError(v, transfer.FileOtherType) // before the upload and its snapshot
 	case err != nil && !errors.Is(err, transfer.FileNotFound):
 		return out, fileError(v, err)
 	}
