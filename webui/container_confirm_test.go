@@ -49,6 +49,10 @@ var unasked = map[string]string{
 	"resume.html Submit the form":                     "is the answer to a question",
 	"template.html Copy to site templates":            "a deletion undoes it",
 	"template.html Duplicate":                         "a deletion undoes it",
+	"volume_files.html Download":                      "changes nothing",
+	"volume_files.html Download this folder":          "changes nothing",
+	"volume_files.html Restore a copy":                "replaces nothing",
+	"volume_files.html Upload":                        "has a checkbox that confirms a replacement",
 	"templates.html Duplicate":                        "a deletion undoes it",
 }
 

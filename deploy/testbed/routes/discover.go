@@ -33,6 +33,9 @@ func (s *Site) Valid(route Route) Request {
 	if strings.HasPrefix(r.Path, "/files/code/select/") { // only a script sends this form
 		s.attach(&r, "file")
 	}
+	if r.Method == http.MethodPost && strings.HasPrefix(r.Path, "/volumes/upload/") { // its form needs a real agent
+		s.attach(&r, "file")
+	}
 	s.applySample(&r)
 	r.field(InHeader, "*")
 	return r
