@@ -57,7 +57,8 @@ func (ui *UI) browsing(h func(*request, fileLocation) error) handler {
 			auth.NewURLSeal(v.Session)}
 		if sealed, valid := v.Query("at"), true; sealed != "" {
 			if at.path, valid = at.seal.Open(sealed); !valid {
-				ui.setFlash(v.Ctx, flash{Bad: true, Text: "The link is from an earlier session. Select the folder again."})
+				ui.setFlash(v.Ctx, flash{Bad: true, Text: "The link is from an earlier session. Select the " +
+					"folder again."})
 				return v.Redirect(at.url("files"))
 			}
 		}
@@ -196,7 +197,8 @@ func (ui *UI) describeFolder(v *request, at fileLocation) volumeFilesPage {
 	}
 	for _, s := range at.volume.Snapshots {
 		row := ui.snapshotRow(at.volume, &s)
-		p.Snapshots = append(p.Snapshots, option{s.ID, msg.New("%s: %s (%s)", msg.Moment(s.Time), row.Reason, row.Short)})
+		label := msg.New("%s: %s (%s)", msg.Moment(s.Time), row.Reason, row.Short)
+		p.Snapshots = append(p.Snapshots, option{s.ID, label})
 		if at.snapshot != "" && strings.HasPrefix(s.ID, at.snapshot) {
 			p.Snapshot = &row
 		}

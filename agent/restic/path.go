@@ -24,5 +24,6 @@ func selection(argument string) (args []string, partial bool, err error) {
 		return []string{snapshot}, false, nil
 	}
 	path, err := hex.DecodeString(encoded)
-	return []string{snapshot, "--include=" + transfer.SnapshotPath + "/" + escapePattern.Replace(string(path))}, true, err
+	pattern := transfer.SnapshotPath + "/" + escapePattern.Replace(string(path))
+	return []string{snapshot, "--include=" + pattern}, true, err
 }

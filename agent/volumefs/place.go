@@ -98,7 +98,8 @@ func (p *placer) descend(name string) error {
 
 func (p *placer) findDestination() error {
 	names := strings.Split(string(p.To), "/")
-	if names[0] == transfer.WorkFolder || slices.ContainsFunc(names, func(name string) bool { return !validName(name) }) {
+	invalid := func(name string) bool { return !validName(name) }
+	if names[0] == transfer.WorkFolder || slices.ContainsFunc(names, invalid) {
 		return errInvalid
 	}
 	p.missing, p.to.name = names[:len(names)-1], names[len(names)-1]

@@ -156,7 +156,8 @@ func newVolumePut() *cobra.Command {
 				return errVolumePathExists(found.VolumeFile)
 			}
 		}
-		return output(cmd, c, showVolumeWrite("Uploaded"))(c.UploadToVolume(cmd.Context(), v.project, v.name, in, content))
+		written, err := c.UploadToVolume(cmd.Context(), v.project, v.name, in, content)
+		return output(cmd, c, showVolumeWrite("Uploaded"))(written, err)
 	})
 	cmd.Flags().BoolVar(&in.Replace, "force", false, "replace an existing file or folder")
 	return cmd
@@ -181,7 +182,7 @@ func showVolumeWrite(verb string) func(io.Writer, client.VolumeWrite) error {
 	}
 }
 
-// withPathRestore adds --path to the restore command. With it, the command restores only that, and otherwise runs whole.
+// withPathRestore adds --path to the restore command. Without that flag, the command runs whole.
 func withPathRestore(cmd *cobra.Command, force *bool, whole volumeRun) volumeRun {
 	var in client.RestorePathInput
 	cmd.Long += "\n\nWith --path, only that file or folder is restored, and the apps keep running. If it exists, use " +

@@ -87,7 +87,8 @@ func (h *VolumeHosts) handleFiles(jobs transfer.Handlers) {
 	})
 }
 
-func handleStream[J transfer.Job](jobs transfer.Handlers, run func(*transfer.Stream, J) (transfer.VolumeResult, error)) {
+func handleStream[J transfer.Job](jobs transfer.Handlers,
+	run func(*transfer.Stream, J) (transfer.VolumeResult, error)) {
 	transfer.Handle(jobs, func(ctx context.Context, t *transfer.Task, job J) (transfer.VolumeResult, error) {
 		stream, err := t.Open(ctx)
 		if err != nil {

@@ -60,19 +60,21 @@ func TestVolumeFiles_WhileTheAppRuns(t *testing.T) {
 	const list = `cd home; find . -printf '%p %y %m %U:%G %n %l\n' | sort`
 	v.shell(`echo '<script>first</script>' >page.html; odd=$(printf 'home/a*[\377\n.'); mkdir -p "${odd%.}" home/ab
 		cd "${odd%.}"; echo one >"$(printf 'b\n\376')"; echo two >c; ln c d; ln -s /etc/passwd link; mkfifo fifo
-		chown -hR 1234:4321 ..; chmod 4750 c; chmod 710 ..`)
+		chown -hR 1234:4321 ..; chmod 4750 c; chmod 710 ..; tar -cf "$0/a.tar" c`)
 	id := v.snapshot()
 	v.shell("rmdir home/ab")
 	files := v.shell(list)
 	v.shell("rm -r home; echo second >page.html")
 
 	var listed client.VolumeFiles
-	require.NoError(t, json.Unmarshal([]byte(v.volume("files", odd, "--snapshot", id, "--limit", "2", "--json")), &listed))
+	page := v.volume("files", odd, "--snapshot", id, "--limit", "2", "--json")
+	require.NoError(t, json.Unmarshal([]byte(page), &listed))
 	require.Equal(t, []any{5, 2, odd + `/b\x0a\xfe`, "c"},
 		[]any{listed.Total, *listed.NextOffset, listed.Entries[0].Path, listed.Entries[1].Name})
-	names := exec.Command("tar", "-xO", "./c")
-	names.Stdin = strings.NewReader(v.volume("get", odd, "-", "--snapshot", id))
-	content, err := names.CombinedOutput()
+	require.True(t, v.shell("cat a.tar") == v.volume("get", "a.tar", "-", "--snapshot", id), "an archive is no folder")
+	extract := exec.Command("tar", "-xO", "./c")
+	extract.Stdin = strings.NewReader(v.volume("get", odd, "-", "--snapshot", id))
+	content, err := extract.CombinedOutput()
 	require.NoError(t, err, string(content))
 	require.Equal(t, "two\n", string(content))
 	v.volume("restore", id, "--path", odd)

@@ -3,6 +3,7 @@ package snapshots
 import (
 	"archive/tar"
 	"bufio"
+	"bytes"
 	"cmp"
 	"context"
 	"errors"
@@ -35,9 +36,9 @@ func (c *Controller) openSnapshot(ctx context.Context, s *state.Snapshot) (*repo
 	return repo, nil
 }
 
-// ReadFiles writes what transfer.ReadFiles would for a snapshot. It runs restic on this manager, so the caller must
-// limit concurrent calls. It takes no claim, because a slow download must not delay the next snapshot. If a prune
-// removes a file that restic needs, the call fails.
+// ReadFiles writes what transfer.ReadFiles would for a snapshot; with content, the response may have only the type. It
+// runs restic on this manager, so the caller must limit concurrent calls. It takes no claim, because a slow download
+// must not delay the next snapshot. If a prune removes a file that restic needs, the call fails.
 func (c *Controller) ReadFiles(ctx context.Context, s state.Snapshot, query transfer.FileQuery, content bool,
 	w io.Writer) error {
 	ctx, cancel := context.WithTimeout(ctx, jobTimeout)
@@ -76,15 +77,18 @@ func (p snapshotPath) start(ctx context.Context, command ...string) (output *buf
 }
 
 func (p snapshotPath) read(ctx context.Context, query transfer.FileQuery, content bool, w io.Writer) error {
-	var dump io.Reader
-	if content { // runs beside the listing, because each restic first spends half a second on its key
+	var dump *bufio.Reader
+	if content {
 		var stop func()
 		dump, stop = p.start(ctx, "dump")
 		defer stop()
 	}
-	response, err := p.list(ctx, query)
-	if err != nil {
-		return err
+	var err error
+	response := transfer.FileResponse{File: transfer.FileInfo{Type: transfer.FileRegular}}
+	if !content || !isFile(dump) {
+		if response, err = p.list(ctx, query); err != nil {
+			return err
+		}
 	}
 	if err := response.Send(w); err != nil || !content {
 		return err
@@ -96,6 +100,17 @@ func (p snapshotPath) read(ctx context.Context, query transfer.FileQuery, conten
 		err = copyRelative(w, dump, p.path)
 	}
 	return err
+}
+
+// isFile reports whether a dump is certainly that of a file, because it does not begin like a tar archive. That saves
+// the listing, for which restic would also read all sibling folders.
+func isFile(dump *bufio.Reader) bool {
+	const block, magicAt = 512, 257
+	head, err := dump.Peek(block)
+	if err != nil {
+		return err == io.EOF
+	}
+	return !bytes.HasPrefix(head[magicAt:], []byte("ustar")) && bytes.Count(head, []byte{0}) < block
 }
 
 // copyRelative copies restic's tar archive of a folder, and makes the names relative to it, as in an export.

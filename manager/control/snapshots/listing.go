@@ -68,7 +68,8 @@ func (p snapshotPath) list(ctx context.Context, query transfer.FileQuery) (r tra
 	if r.File.Type == "" {
 		r.Problem = transfer.FileNotFound
 	}
-	if slices.ContainsFunc(r.Entries, func(e transfer.FileInfo) bool { return bytes.ContainsRune(e.Name, utf8.RuneError) }) {
+	replaced := func(e transfer.FileInfo) bool { return bytes.ContainsRune(e.Name, utf8.RuneError) }
+	if slices.ContainsFunc(r.Entries, replaced) {
 		err = p.correctNames(ctx, query.Offset, r.Entries)
 	}
 	return r, err

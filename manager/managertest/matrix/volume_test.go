@@ -116,7 +116,8 @@ func volumeActions(kind string, only []string, export, snapshot, update auth.Rig
 			name:  "write files",
 			right: update,
 			call: onVolume(kind, func(c *cell, a auth.Actor, v state.VolumeRef) error {
-				_, err := c.Service.Volumes.Upload(c.ctx, a, v, client.VolumeUploadInput{Path: "a"}, strings.NewReader(""))
+				in := client.VolumeUploadInput{Path: "a"}
+				_, err := c.Service.Volumes.Upload(c.ctx, a, v, in, strings.NewReader(""))
 				return err
 			}),
 			rest: []string{"POST /volumes/api/upload" + path + " file:path=a",

@@ -264,7 +264,9 @@ func newDownload(from fileSource, p filePath, stream *fileStream) (*Download, er
 	d := &Download{Archive: Archive{Name: strings.ReplaceAll(human.EscapePath(name), `\`, "_"), Reader: stream}}
 	switch stream.File.Type {
 	case transfer.FileRegular:
-		d.ContentType, d.Reader = client.VolumeFileType, &sizedReader{stream, stream.File.Size}
+		if d.ContentType = client.VolumeFileType; from.snapshot.ID == "" { // restic verifies what it reads
+			d.Reader = &sizedReader{stream, stream.File.Size}
+		}
 	case transfer.FileFolder:
 		d.ContentType, d.Name = ArchiveType, d.Name+".tar"
 	default:

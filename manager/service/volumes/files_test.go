@@ -163,7 +163,8 @@ func TestRestorePath_BesideKeepsTheExtension(t *testing.T) {
 	}
 	id := s.snapshot("owner", s.data)
 	for name, want := range names {
-		written, err := s.RestorePath(t.Context(), s.as("owner"), s.data, client.RestorePathInput{Path: name, Beside: true})
+		in := client.RestorePathInput{Path: name, Beside: true}
+		written, err := s.RestorePath(t.Context(), s.as("owner"), s.data, in)
 		require.NoError(t, err)
 		require.Equal(t, client.VolumeWrite{Path: strings.Replace(want, "%", "restored-"+id[:8], 1)}, written)
 		s.requireFile(written.Path, "", "saved")
@@ -177,7 +178,7 @@ func (a scriptedAgent) Run(ctx context.Context, _ string, call transfer.Call) er
 	manager, agent := net.Pipe()
 	var serving sync.WaitGroup
 	defer serving.Wait()
-	serving.Go(func() { _ = transfer.Handlers(a).Serve(context.WithoutCancel(ctx), agent) }) // the manager gets the error
+	serving.Go(func() { _ = transfer.Handlers(a).Serve(context.WithoutCancel(ctx), agent) }) // Run gets the error
 	return call.Run(ctx, manager, nil)
 }
 
@@ -206,7 +207,8 @@ func TestFiles_DistrustTheAgent(t *testing.T) {
 	}
 	file := transfer.FileInfo{Name: []byte("a"), Type: transfer.FileRegular, Size: 3}
 	for _, entries := range [][]transfer.FileInfo{{file, file}, {{Name: []byte("../a"), Type: file.Type}}} {
-		respond(transfer.FileResponse{File: transfer.FileInfo{Type: transfer.FileFolder}, Entries: entries, Total: 2}, "")
+		folder := transfer.FileInfo{Type: transfer.FileFolder}
+		respond(transfer.FileResponse{File: folder, Entries: entries, Total: 2}, "")
 		require.ErrorContains(t, list(s.as("owner")), "not valid")
 	}
 	for _, content := range []string{"ab", "abcd"} {
