@@ -31,6 +31,10 @@ func (g *generator) relateSnapshots(v any) {
 		r, s := repository(), &c.Snapshot
 		source, _ := g.tx.SnapshotSource(&r)
 		s.Volume, s.Repository, s.Node, s.Epoch = r.Volume, r.ID, source.Node, source.Epoch
+	case *VolumeWritten:
+		r := repository()
+		source, _ := g.tx.SnapshotSource(&r)
+		c.Volume, c.Node, c.Epoch = r.Volume, source.Node, source.Epoch
 	case *SnapshotFailed:
 		r := repository()
 		c.Volume, c.Repository = r.Volume, r.ID

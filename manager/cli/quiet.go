@@ -72,7 +72,9 @@ var quietOutputs = map[string]quietOutput{
 	"token ls":                  {noun: "IDs", field: "id"},
 	"user add":                  {noun: "a generated password, as without this flag"},
 	"user ls":                   {noun: "usernames", field: "username"},
+	"volume files":              {noun: "the paths of a folder's entries", field: "entries.path"},
 	"volume ls":                 {noun: "names", field: "name"},
+	"volume put":                {noun: "the path", field: "path"},
 	"volume snapshot":           {noun: "the snapshot's ID", field: "id"},
 }
 
