@@ -77,6 +77,7 @@ func TestQuiet_PrintsOnlyIdentifiers(t *testing.T) {
 	require.Empty(t, s.ok(quiet(words("container packages App")...)...), "the app has no packages")
 	s.ok(words("image-allow-list set nginx")...)
 	s.hosts.Put(managertest.Host, s.Volume("data"), []byte("files"))
+	created(words("volume put Mice data - notes"), "volume files Mice data", "notes")
 	for _, c := range [][2]string{
 		{"container history App", "1"},
 		{"container instances App", uuid},

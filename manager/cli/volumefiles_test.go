@@ -30,7 +30,6 @@ func TestVolumeFiles_PutListGetAndRestore(t *testing.T) {
 	for _, name := range []string{"caf\xe9", `caf\xe9`} {
 		require.Equal(t, "first", s.ok("volume", "get", "Mice", "data", "in/tables/"+name, "-"))
 	}
-	require.Equal(t, "in/tables\n", s.ok("volume", "files", "Mice", "data", "in", "--quiet"))
 	s.ok("volume", "snapshot", "Mice", "data")
 
 	const genes = "in/tables/genes.tsv"
