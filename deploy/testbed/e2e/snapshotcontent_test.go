@@ -82,5 +82,5 @@ for _ in range(25): os.mkdir("d" * 200); os.chdir("d" * 200)`)
 	require.Regexp(t, `^"d+…d+" \(file name too long\)$`, s.Omission)
 	require.Equal(t, "ok", d.check(s))
 	require.Contains(t, d.CLI("volume", "show", "Demo", d.volume), "consistent, but incomplete")
-	require.Contains(t, d.FailingCLI("store", "status", "--check"), "Demo / delete: Its recovery point is incomplete.")
+	require.Contains(t, d.CLI("store", "status"), "Demo / delete: Its recovery point is incomplete.")
 }
