@@ -69,8 +69,8 @@ type snapshotRow struct {
 	KeptUntil     msg.Text
 	OfDeleted     bool
 	RecoveryPoint bool
-	// Question confirms a restore.
-	Question msg.Text
+	// Condition says what a restore can be expected to contain, and Question confirms one.
+	Condition, Question msg.Text
 }
 
 func (c volumeContent) pieces() (from localized, rows, parts []piece) {
@@ -237,8 +237,8 @@ func (ui *UI) snapshotRow(v *volumes.Volume, s *volumes.Snapshot) snapshotRow {
 		row.Question = msg.New("Replace all files in %s with the snapshot of %s? Apps that use the volume are "+
 			"restarted. Kiosc first takes a snapshot of the current files.", v.Pattern(), taken)
 	}
-	if row.Question != "" {
-		row.Question = msg.Join(" ", row.Question, snapshotCondition(s))
+	if row.Condition = snapshotCondition(s); row.Question != "" {
+		row.Question = msg.Join(" ", row.Question, row.Condition)
 	}
 	if until := s.KeptUntil(); !until.IsZero() {
 		row.KeptUntil = msg.New("Most files were lost afterwards. Kept until %s.", msg.Moment(until))
@@ -248,6 +248,9 @@ func (ui *UI) snapshotRow(v *volumes.Volume, s *volumes.Snapshot) snapshotRow {
 
 // snapshotCondition says what a restore of the snapshot can be expected to contain.
 func snapshotCondition(s *volumes.Snapshot) msg.Text {
+	if s.Damaged() {
+		return "The snapshot is damaged, so some of its files cannot be read."
+	}
 	text := msg.Text("The snapshot is consistent.")
 	if !s.Consistent {
 		text = "The snapshot is not consistent: files may have changed while it was taken, so a database in it may " +

@@ -71,7 +71,8 @@ func backup(conn *helper.Conn, args []string) error {
 			last = report
 			_ = conn.Report(report) // the session fails, too
 		}
-	}, "backup", "--json", "--host=kiosc", "--time="+at.Local().Format(time.DateTime), parent, transfer.SnapshotPath)
+	}, "backup", "--json", "--host=kiosc", "--time="+at.Local().Format(time.DateTime), parent,
+		"--exclude="+transfer.SnapshotPath+"/"+transfer.WorkFolder, transfer.SnapshotPath)
 	incomplete := exitCode(err) == exitIncomplete
 	switch {
 	case incomplete && omitted.count > 0 && !allowIncomplete:

@@ -138,3 +138,15 @@ func TestPlace_ChangesNothingIfTheFilesDoNotFit(t *testing.T) {
 	require.EqualValues(t, 1<<20, d.stat("file").Size)
 	require.NoDirExists(t, d.path(transfer.WorkFolder))
 }
+
+func TestPlace_KeepsTheOwnerOfAReplacedFolder(t *testing.T) {
+	d, source := newTree(t), newTree(t)
+	d.write("notebooks/old", "")
+	d.must(os.Chown(d.path("notebooks"), 1000, 100))
+	d.must(unix.Chmod(d.path("notebooks"), 0o2750))
+	source.write("upload/new", "")
+	d.requirePlace("", source, transfer.Placement{From: []byte("upload"), To: []byte("notebooks"), Replace: true,
+		Uploaded: true})
+	require.Equal(t, "1000:100 2750", d.owner("notebooks"))
+	require.Regexp(t, "^1000:100 ", d.owner("notebooks/new"))
+}

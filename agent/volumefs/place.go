@@ -18,6 +18,9 @@ import (
 // The names in transfer.WorkFolder.
 const newName, oldName = "new", "old"
 
+// briefCopy is the size up to which a replacement exists twice too briefly to get an app stopped for its disk usage.
+const briefCopy = 64 << 20
+
 type placer struct {
 	transfer.Placement
 	progress *Progress
@@ -127,7 +130,7 @@ func (p *placer) check() error {
 		return nil
 	}
 	growth, err := p.allocated(p.from)
-	if err == nil && p.exists {
+	if err == nil && p.exists && growth <= briefCopy {
 		var freed int64
 		freed, err = p.allocated(p.to)
 		growth -= freed
@@ -156,16 +159,25 @@ func (p *placer) allocated(n node) (bytes int64, err error) {
 
 // copyTo copies the source to newName in a directory, and writes it to the disk.
 func (p *placer) copyTo(work int) error {
+	model := p.to.dir // of the uploaded files' owner
+	if p.Uploaded && p.exists && p.to.kind() == unix.S_IFDIR {
+		replaced, err := p.to.open(unix.O_DIRECTORY)
+		if err != nil {
+			return err
+		}
+		defer unix.Close(replaced)
+		model = replaced
+	}
 	out, in := io.Pipe()
 	exported := make(chan struct{})
 	go func() {
 		defer close(exported)
 		in.CloseWithError(p.export(in))
 	}()
-	_, err := Import(fdPath(work), out, ImportOptions{Existing: fdPath(p.to.dir)}, p.progress)
+	_, err := Import(fdPath(work), out, ImportOptions{Existing: fdPath(model)}, p.progress)
 	out.Close()
 	<-exported
-	if err != nil || !p.Uploaded || !p.exists || p.to.kind() != unix.S_IFREG {
+	if err != nil || !p.Uploaded || !p.exists || p.to.kind() != unix.S_IFREG && p.to.kind() != unix.S_IFDIR {
 		return err
 	}
 	// The app must be able to use the new version like the old one.
@@ -173,9 +185,12 @@ func (p *placer) copyTo(work int) error {
 	if err := copied.refresh(); err != nil {
 		return err
 	}
-	now := timestamp{Sec: time.Now().Unix()}
+	now, mode := timestamp{Sec: time.Now().Unix()}, p.to.stat.Mode
+	if p.to.kind() == unix.S_IFREG {
+		mode &^= unix.S_ISUID | unix.S_ISGID
+	}
 	return copied.apply(&entry{
-		Mode:  p.to.stat.Mode &^ (unix.S_ISUID | unix.S_ISGID),
+		Mode:  mode,
 		UID:   p.to.stat.Uid,
 		GID:   p.to.stat.Gid,
 		Mtime: now,

@@ -292,6 +292,7 @@ func newUndecided(t *testing.T) (_ *recovery, newer string) {
 func TestUndecided_EndsWithADecision(t *testing.T) {
 	f, newer := newUndecided(t)
 	f.refused(fault.Conflict, &state.VolumeTransferRequested{ID: "t", Volume: transferred, Kind: state.TransferMove})
+	f.refused(fault.Conflict, &state.VolumeWritten{Volume: transferred, Node: f.volume().Host, Epoch: f.volume().Epoch})
 	f.must(&state.VolumeRecordsRestored{}) // a backup of this state keeps the evidence
 	f.endAdoption()
 	for _, node := range []string{"n1", "n2", "n3"} {

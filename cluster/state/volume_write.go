@@ -1,6 +1,7 @@
 package state
 
 import (
+	"cmp"
 	"errors"
 
 	"kiosc/cluster/fault"
@@ -25,8 +26,8 @@ func (c *VolumeWritten) apply(tx *Tx) (any, error) {
 	case !v.exists() || v.Host != c.Node || v.Epoch != c.Epoch || t.Locks():
 		return nil, fault.New(fault.Conflict, msg.New("The volume %s was moved, replaced or deleted meanwhile. Check "+
 			"its files, and try again.", c.Volume.Name))
-	case v.Partial:
-		return nil, v.CheckComplete()
+	case v.Partial || v.Review != nil:
+		return nil, cmp.Or(v.CheckComplete(), v.CheckReviewed())
 	}
 	r, err := tx.CurrentRepository(c.Volume)
 	if err != nil || r.ID == "" {

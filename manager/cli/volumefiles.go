@@ -200,6 +200,21 @@ func withPathRestore(cmd *cobra.Command, force *bool, whole volumeRun) volumeRun
 			return wrongUsage("--path cannot be combined with --host or --detach")
 		}
 		in.Path, in.Snapshot, in.Replace = volumePath(in.Path), strings.Join(args, ""), *force
-		return output(cmd, c, showVolumeWrite("Restored"))(c.RestoreVolumePath(cmd.Context(), v.project, v.name, in))
+		written, err := c.RestoreVolumePath(cmd.Context(), v.project, v.name, in)
+		if err := output(cmd, c, showVolumeWrite("Restored"))(written, err); err != nil {
+			return err
+		}
+		c.describeSource(cmd, v, written.Snapshot)
+		return nil
+	}
+}
+
+// describeSource says which snapshot was restored, because the default need not be the newest one.
+func (c *connection) describeSource(cmd *cobra.Command, ref volumeRef, snapshot string) {
+	v, _ := c.Volume(cmd.Context(), ref.project, ref.name) // the restore has succeeded in any case
+	for _, s := range v.Snapshots {
+		if s.ID == snapshot {
+			fmt.Fprintf(cmd.ErrOrStderr(), "The source was the snapshot %s.\n", recoveryPoint(&s))
+		}
 	}
 }

@@ -71,6 +71,8 @@ type VolumeWrite struct {
 	Replaced bool   `json:"replaced"`
 	// SafetySnapshot has the replaced files. It is empty if there were none, or if snapshots are off.
 	SafetySnapshot string `json:"safety_snapshot"`
+	// Snapshot is the ID of the restored snapshot, and empty for an upload.
+	Snapshot string `json:"snapshot,omitempty"`
 }
 
 // listingTime is how long a manager may take to read a folder.

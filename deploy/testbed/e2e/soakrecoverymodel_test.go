@@ -116,10 +116,18 @@ func (m *recoveryModel) see(files map[string]string) {
 
 func (m *recoveryModel) settle() {
 	m.Wait(settling, "the app runs where its volume is", func() bool {
+		m.skipRetryDelay()
 		v := m.volume("data")
 		return v.Status == client.VolumeInUse && (v.Transfer == nil || v.Transfer.Outcome != client.OutcomePending) &&
 			m.runsOnlyOn(v.Host, m.app)
 	})
+}
+
+// skipRetryDelay starts an app whose Docker container is newer than a restored backup. Kiosc takes up to two minutes.
+func (m *recoveryModel) skipRetryDelay() {
+	if m.State(m.app) == "failed" {
+		_, _, _ = m.Try(moment, http.MethodPost, "/containers/api/start/"+m.app, nil)
+	}
 }
 
 func (m *recoveryModel) live() map[string]string {
@@ -301,6 +309,7 @@ func (m *recoveryModel) restoreBackup() {
 	manager.Start()
 	manager.WaitReady()
 	m.Wait(settling, "the app runs on the newest copy", func() bool {
+		m.skipRetryDelay()
 		v := m.volume("data")
 		if v.AwaitsDecision {
 			fmt.Fprintln(m.Output(), "Kiosc asks which copy to use")

@@ -160,8 +160,7 @@ func (c *Controller) RestorePath(ctx context.Context, s state.Snapshot, path []b
 	return userError(err)
 }
 
-// TakeSafetyFor is TakeSafety for an actor's request on any manager. It counts against the actor's rate limit, which
-// also keeps a series of overwrites from quickly displacing the earlier safety snapshots.
+// TakeSafetyFor is TakeSafety for an actor's request on any manager. It counts against the actor's rate limit.
 func (c *Controller) TakeSafetyFor(ctx context.Context, a auth.Actor, v state.VolumeRef) (state.Snapshot, error) {
 	r := requestFor(input{Volume: v, Reason: state.SnapshotSafety, User: a.User.ID})
 	r.Actor, r.Key = a, kindName+"/"+uuid.NewString() // a snapshot in progress may have missed the latest changes

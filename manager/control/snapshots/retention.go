@@ -15,6 +15,8 @@ const (
 	maxEpochs = 10
 	// maxLosses limits those that are kept because most files were lost after them.
 	maxLosses = 10
+	// keepSafety keeps a series of overwritten files from displacing the first safety snapshot.
+	keepSafety = 24 * time.Hour
 	// keepDamaged gives administrators time to restore the store from a copy.
 	keepDamaged = 14 * 24 * time.Hour
 )
@@ -69,7 +71,7 @@ func (s Settings) tooOld(list []state.Snapshot, now time.Time) (ids []string) {
 			kind = state.SnapshotScheduled
 		}
 		recent[kind]++
-		keep := i == 0 || recent[kind] <= s.KeepLast
+		keep := i == 0 || recent[kind] <= s.KeepLast || kind == state.SnapshotSafety && now.Sub(one.Time) < keepSafety
 		for j := range periods {
 			p := &periods[j]
 			if kind != state.SnapshotSafety && p.left > 0 && !p.last.Equal(one.Time.Truncate(p.length)) {

@@ -107,6 +107,7 @@ func TestExpired_WithDamageAndLosses(t *testing.T) {
 	kinds := map[rune]state.Snapshot{
 		'.': {},
 		'i': {Omitted: 1},
+		's': {Reason: state.SnapshotSafety},
 		'd': {DamagedAt: now.Add(-day)},
 		'D': {DamagedAt: now.Add(-15 * day)},
 		'l': {LossAt: now.Add(-89 * day)},
@@ -115,6 +116,7 @@ func TestExpired_WithDamageAndLosses(t *testing.T) {
 	for list, want := range map[string]string{ // newest first; x has expired
 		"dd..":         "dd.x",
 		"D.D.":         "D.xx",
+		"sss..":        "sss.x",
 		"ii..":         "ix.x",
 		"..lL":         ".xlx",
 		".lllllllllll": ".xllllllllll",

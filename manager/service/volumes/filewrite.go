@@ -44,7 +44,7 @@ func (s *Service) writable(a auth.Actor, ref state.VolumeRef) (v Volume, record 
 			return consensus.ErrTooEarly
 		}
 		record, err = tx.Volume(v.VolumeRef)
-		return cmp.Or(err, record.CheckComplete())
+		return cmp.Or(err, record.CheckComplete(), record.CheckReviewed())
 	})
 	return v, record, err
 }
@@ -122,7 +122,7 @@ func (s *Service) RestorePath(ctx context.Context, a auth.Actor, ref state.Volum
 	if in.Beside {
 		to = from.beside(snapshot.ID, saved.File.Type == transfer.FileFolder)
 	}
-	return s.write(ctx, a, &v, &record, fileWrite{
+	out, err = s.write(ctx, a, &v, &record, fileWrite{
 		from:    from,
 		to:      to,
 		replace: in.Replace,
@@ -132,6 +132,8 @@ func (s *Service) RestorePath(ctx context.Context, a auth.Actor, ref state.Volum
 		event: fileEvent(a, &v, "volume_restore_path", msg.New("restore files of the volume {volume} from the "+
 			"snapshot %s", snapshot.ID[:state.ShortSnapshotID]), to),
 	})
+	out.Snapshot = snapshot.ID
+	return out, err
 }
 
 func (s *Service) write(ctx context.Context, a auth.Actor, v *Volume, record *state.Volume,
@@ -176,6 +178,8 @@ func (s *Service) write(ctx context.Context, a auth.Actor, v *Volume, record *st
 		Uploaded: w.uploaded,
 		MaxBytes: now.Limit,
 	}}); err != nil {
+		// The host may have written the files nevertheless.
+		_, _ = timeline.Propose[any](context.WithoutCancel(ctx), s.cfg.Timeline, written)
 		return out, fileError(&now, err)
 	}
 	w.event.Time = timeline.Now()
