@@ -91,6 +91,7 @@ type Agent struct {
 	endTerm    context.CancelFunc
 	orders     *orders           // the stream that orders come on; nil for none
 	placements map[string]uint64 // container → highest number of a placement seen
+	placedBy   string            // the leader that has sent them
 }
 
 // New makes an agent that does nothing until Run.
@@ -191,6 +192,17 @@ func (a *Agent) during(term uint64) context.Context {
 	over, cancel := context.WithCancel(context.Background())
 	cancel()
 	return over
+}
+
+// follow forgets the placements of another leader. A cluster that is restored from a backup has a new leader and lower
+// numbers, and the term already fences former leaders.
+func (a *Agent) follow(leader string) {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	if leader != a.placedBy {
+		a.placedBy = leader
+		clear(a.placements)
+	}
 }
 
 // current tells whether an order is of no older placement than others seen for the container, and remembers it.

@@ -239,6 +239,11 @@ type stream struct {
 // lead opens a stream of orders.
 func (s *talk) lead(term uint64) *stream {
 	s.w.Helper()
+	return s.leadAs(s.id, term)
+}
+
+func (s *talk) leadAs(leader string, term uint64) *stream {
+	s.w.Helper()
 	o := &stream{
 		w:           s.w,
 		term:        term,
@@ -249,7 +254,7 @@ func (s *talk) lead(term uint64) *stream {
 	ctx, cancel := context.WithTimeout(context.Background(), patience)
 	defer cancel()
 	var err error
-	o.Stream, err = s.conn.Open(ctx, wire.Orders, wire.OrdersHeader{Term: term, Leader: s.id})
+	o.Stream, err = s.conn.Open(ctx, wire.Orders, wire.OrdersHeader{Term: term, Leader: leader})
 	require.NoError(s.w, err)
 	go o.listen()
 	s.w.Cleanup(func() {

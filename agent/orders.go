@@ -45,6 +45,7 @@ func (a *Agent) serveOrders(ctx context.Context, tunnel *wire.Session, stream *w
 		return
 	}
 	defer a.endOrders(o)
+	a.follow(head.Leader)
 	a.logger.Info("following a leader", "leader", head.Leader, "term", head.Term)
 	a.followers.attach(tunnel)
 	defer a.followers.detach(tunnel)

@@ -90,7 +90,8 @@ func TestPlacements(t *testing.T) {
 	w := newWorld(t)
 	a := w.newFakeManager("a")
 	w.start(w.config("", a.addr))
-	leader := a.session().lead(1)
+	session := a.session()
+	leader := session.lead(1)
 	leader.inventory()
 	id := randomHex(6)
 	leader.order(id, 1, 3, "start", "wait")
@@ -129,4 +130,10 @@ func TestPlacements(t *testing.T) {
 	leader.send(&wire.Order{Term: leader.term, Container: id, Generation: 5, Placement: 4, Action: "delete",
 		Reported: ahead})
 	require.Greater(t, leader.done(id, 5).Seq, ahead)
+
+	// A cluster that is restored from a backup continues with earlier placements.
+	restored := session.leadAs("restored", 2)
+	restored.inventory()
+	restored.order(id, 2, 1, "start", "wait")
+	require.Equal(t, "running", restored.done(id, 2).State)
 }

@@ -123,7 +123,7 @@ func (m *recoveryModel) settle() {
 	})
 }
 
-// skipRetryDelay starts an app whose Docker container is newer than a restored backup. Kiosc takes up to two minutes.
+// skipRetryDelay starts an app whose Docker container is newer than a restored backup. Kiosc would wait 3 minutes.
 func (m *recoveryModel) skipRetryDelay() {
 	if m.State(m.app) == "failed" {
 		_, _, _ = m.Try(moment, http.MethodPost, "/containers/api/start/"+m.app, nil)
