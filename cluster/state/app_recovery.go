@@ -1,6 +1,7 @@
 package state
 
 import (
+	"bytes"
 	"cmp"
 	"errors"
 	"time"
@@ -20,22 +21,20 @@ type AppRecovery struct {
 
 // AppRecoveries returns every published version, and the apps whose current image or code is damaged.
 func (tx *Tx) AppRecoveries() (list []AppRecovery, err error) {
-	check, titles := tx.DamageCheck(), make(map[string]string)
-	projects, err := tx.Projects()
-	if err != nil {
-		return nil, err
+	check, each := tx.DamageCheck(), tx.eachVersion
+	if check.marked { // otherwise, no app is affected
+		each = tx.EachContainer
 	}
-	for _, p := range projects {
-		titles[p.ID] = p.Title
-	}
-	unreadable := tx.EachContainer(func(c Container) bool {
+	unreadable := each(func(c Container) bool {
 		var d Damage
-		if d, err = check.Of(&c); d.Problem != "" || c.Published() {
+		if d, err = check.Of(&c); err == nil && (d.Problem != "" || c.Published()) {
+			var project Project
+			project, _, err = tx.Project(c.Project)
 			r := AppRecovery{
 				Container:    c.ID,
 				Project:      c.Project,
 				Title:        c.Spec.Title,
-				ProjectTitle: titles[c.Project],
+				ProjectTitle: project.Title,
 				Published:    c.Published(),
 				Problem:      d.Problem,
 				Remedy:       d.Remedy,
@@ -48,6 +47,19 @@ func (tx *Tx) AppRecoveries() (list []AppRecovery, err error) {
 		return err == nil
 	})
 	return list, errors.Join(err, unreadable)
+}
+
+// eachVersion is EachContainer for the versions. It reads no app.
+func (tx *Tx) eachVersion(f func(Container) bool) error {
+	for id, raw := range tx.all(tx.layout().containers(), nil) {
+		if !bytes.Contains(raw, []byte("Version")) { // the stored key, which only a version must have
+			continue
+		}
+		if c, _, err := tx.Container(string(id)); err != nil || c.Version != nil && !f(c) {
+			return err
+		}
+	}
+	return nil
 }
 
 // DamageCheck finds the damage of containers. It reads each image and bundle once, and is valid during its transaction.

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"kiosc/cluster/msg"
+	"kiosc/cluster/spec"
 	"kiosc/cluster/state"
 	"kiosc/manager/client"
 	"kiosc/manager/service/site"
@@ -26,28 +27,29 @@ type assessment struct {
 	// off says why no snapshot can be restored.
 	off      error
 	vanished []state.Snapshot
+	// instances are those of project.
+	project   string
+	instances []state.Instance
 }
 
-// writing returns since when each volume may be written to without a break.
-func (a *assessment) writing(tx *state.Tx) (map[state.VolumeRef]time.Time, error) {
-	since := make(map[state.VolumeRef]time.Time)
-	return since, tx.EachInstance(func(in state.Instance) bool {
-		for _, v := range in.Spec.Volumes {
-			ref, began := state.VolumeRef{Project: in.Project, Name: v.Name}, cmp.Or(in.Status.RunningSince, a.now)
-			if earlier, known := since[ref]; in.MayWrite() && (!known || began.Before(earlier)) {
-				since[ref] = began
-			}
+// writingSince returns since when a volume may be written to without a break.
+func (a *assessment) writingSince(tx *state.Tx, v state.VolumeRef) (since time.Time, inUse bool, err error) {
+	if a.project != v.Project { // the volumes are sorted by project
+		a.project = v.Project
+		a.instances, err = tx.InstancesIn(v.Project)
+	}
+	mounts := func(m spec.VolumeMount) bool { return m.Name == v.Name }
+	for _, in := range a.instances {
+		began := cmp.Or(in.Status.RunningSince, a.now)
+		if in.MayWrite() && slices.ContainsFunc(in.Spec.Volumes, mounts) && (!inUse || began.Before(since)) {
+			since, inUse = began, true
 		}
-		return true
-	})
+	}
+	return since, inUse, err
 }
 
 func (a *assessment) addTo(tx *state.Tx, out *site.Recovery) error {
 	volumes, err := tx.RecordedVolumes()
-	if err != nil || len(volumes) == 0 {
-		return err
-	}
-	writing, err := a.writing(tx)
 	if err != nil {
 		return err
 	}
@@ -67,7 +69,13 @@ func (a *assessment) addTo(tx *state.Tx, out *site.Recovery) error {
 		}
 		// A restored snapshot may be old, but has the volume's files as of the restore.
 		point := slices.MaxFunc([]time.Time{r.RecoveryPoint.Time, r.Replaced.At}, time.Time.Compare)
-		behind, inUse := writing[v.VolumeRef]
+		var behind time.Time
+		var inUse bool
+		if r.RecoveryPoint.ID != "" {
+			if behind, inUse, err = a.writingSince(tx, v.VolumeRef); err != nil {
+				return err
+			}
+		}
 		changed := !v.Lost && (r.Changed || r.RecoveryPoint.Epoch != v.Epoch)
 		if changed || inUse && point.After(behind) {
 			behind = point
