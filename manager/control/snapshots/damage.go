@@ -15,6 +15,9 @@ import (
 // damagedSuffix marks a file that was moved to the directory of the receipts, where restic does not see it.
 const damagedSuffix = ".damaged"
 
+// maxTested limits the bytes that are read to find the snapshots that a corrupt pack affects.
+const maxTested = 10 << 30
+
 func isDamage(err error) bool { return errors.As(err, new(*repositoryError)) }
 
 func errCorrupt(key string) error {
@@ -70,14 +73,19 @@ func statsArgs(id string) []string { return []string{"stats", "--mode", "raw-dat
 func dumpArgs(id string) []string  { return []string{"dump", id, "/"} }
 
 // unreadable returns the snapshots that are missing, or for which restic fails with the arguments of test, which is
-// optional. If newestOnly is set, it stops at the first snapshot that could be a recovery point.
-func (r *repository) unreadable(ctx context.Context, recorded []state.Snapshot, newestOnly bool,
+// optional. If limited is set, it stops at maxTested once it has found a possible recovery point.
+func (r *repository) unreadable(ctx context.Context, recorded []state.Snapshot, limited bool,
 	test func(id string) []string) (ids []string, err error) {
 	files, err := r.ids(ctx, snapshotFiles)
 	if err != nil {
 		return nil, err
 	}
+	var tested int64
+	var found bool
 	for _, s := range recorded {
+		if tested += s.Bytes; limited && found && tested > maxTested {
+			break
+		}
 		err = nil
 		if files[s.ID] && test != nil {
 			err = r.inspect(ctx, test(s.ID)...)
@@ -87,8 +95,8 @@ func (r *repository) unreadable(ctx context.Context, recorded []state.Snapshot, 
 			ids = append(ids, s.ID)
 		case err != nil:
 			return nil, err
-		case newestOnly && s.Reason != state.SnapshotSafety:
-			return ids, nil
+		case s.Reason != state.SnapshotSafety:
+			found = true
 		}
 	}
 	return ids, nil

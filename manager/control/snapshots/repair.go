@@ -72,6 +72,8 @@ func (l *leadership) continueRepair(ctx context.Context, repo *repository) error
 type repairOptions struct {
 	// cause is damage that was just found.
 	cause error
+	// failed is the ID of the snapshot whose restore has found it, if any.
+	failed string
 	// full compares the hashes of all files, even if the damage is known.
 	full bool
 	// now means that a snapshot follows, so nothing may be deferred.
@@ -194,6 +196,9 @@ func (r *repairRun) removeCorrupt(ctx context.Context) (found state.SnapshotsVer
 	if possible := r.canStoreAgain(); len(failing) > 0 || hasPack && !possible {
 		found = state.SnapshotsVerified{Damage: damage, Deferred: true, Unusable: possible}
 		found.Unreadable, err = r.repo.unreadable(ctx, r.snapshots, true, dumpArgs)
+		if r.failed != "" {
+			found.Unreadable = append(found.Unreadable, r.failed)
+		}
 		return found, err
 	}
 	err = r.record(ctx, state.SnapshotsVerified{Damage: damage, Partial: true})

@@ -6,6 +6,7 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -82,6 +83,13 @@ func (v *realVolume) restore(s state.Snapshot) error {
 	return v.Restore(v.T.Context(), s, managertest.Host, transfer.Volume{Staging: "s"}, nil)
 }
 
+func corrupt(t *testing.T, pack string) {
+	content := []byte(files(pack)[pack])
+	content[100] ^= 1
+	require.NoError(t, os.Remove(pack))
+	require.NoError(t, os.WriteFile(pack, content, 0o600))
+}
+
 // requireRepair lets the host return, and checks that the new recovery point has the current files.
 func (v *realVolume) requireRepair(reason state.SnapshotReason) {
 	v.unreachable.Store(false)
@@ -124,10 +132,7 @@ func TestDamage_OfACorruptPackIsFoundByARestore(t *testing.T) {
 	first, _ := v.add("one")
 	second, pack := v.add("two")
 	v.unreachable.Store(true)
-	content := []byte(files(pack)[pack])
-	content[100] ^= 1
-	require.NoError(t, os.Remove(pack))
-	require.NoError(t, os.WriteFile(pack, content, 0o600))
+	corrupt(t, pack)
 
 	require.ErrorContains(t, v.restore(second), "is corrupt")
 	require.Equal(t, first.ID, v.record(v.ref).RecoveryPoint.ID, "the next attempt of a failover uses it")
@@ -173,6 +178,19 @@ func TestDamage_OfTheKeyStartsANewRepository(t *testing.T) {
 	v.requireRepair(state.SnapshotRestored)
 	require.NotEqual(t, s.Repository, v.record(v.ref).ID)
 	require.True(t, query(v.fixture, (*state.Tx).SnapshotsIn, s.Repository)[0].Damaged())
+}
+
+func TestDamage_MarksOlderSnapshotsWhileTheRepairIsDeferred(t *testing.T) {
+	v := newRealVolume(t)
+	first, pack := v.add("one")
+	require.NoError(t, os.Remove(filepath.Join(v.source, "one")))
+	v.add("two")
+	v.unreachable.Store(true)
+	corrupt(t, pack)
+	require.NoError(t, v.Corrupt(t.Context(), nil, strings.TrimPrefix(pack, v.dir+"/store/")))
+	require.Equal(t, []string{first.ID}, v.damaged(v.ref))
+	r := v.record(v.ref)
+	require.False(t, r.Unprotected(), "the recovery point was read")
 }
 
 func TestDamage_NamesNoFileOfAPersonalVolume(t *testing.T) {

@@ -52,7 +52,7 @@ func (l *leadership) noteDamage(ctx context.Context, s *state.Snapshot, failure 
 	switch {
 	case err != nil:
 	case isDamage(failure):
-		err = l.repair(ctx, repo, repairOptions{cause: failure})
+		err = l.repair(ctx, repo, repairOptions{cause: failure, failed: s.ID})
 	default:
 		err = l.repairIfDamaged(ctx, repo)
 	}

@@ -166,7 +166,8 @@ func TestRestorePath_BesideKeepsTheExtension(t *testing.T) {
 		in := client.RestorePathInput{Path: name, Beside: true}
 		written, err := s.RestorePath(t.Context(), s.as("owner"), s.data, in)
 		require.NoError(t, err)
-		require.Equal(t, client.VolumeWrite{Path: strings.Replace(want, "%", "restored-"+id[:8], 1)}, written)
+		require.Equal(t, client.VolumeWrite{Path: strings.Replace(want, "%", "restored-"+id[:8], 1), Snapshot: id},
+			written)
 		s.requireFile(written.Path, "", "saved")
 	}
 }
