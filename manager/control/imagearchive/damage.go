@@ -60,7 +60,7 @@ func (a *Archive) examineBatch(ctx context.Context, store blob.Store, digests []
 	for _, digest := range digests {
 		_, marked := marks[digest]
 		switch info, intact, err := readBlob(ctx, store, digest); {
-		case errors.Is(err, fs.ErrNotExist):
+		case isLost(err):
 			if !marked {
 				found.Missing = append(found.Missing, digest)
 			}

@@ -7,12 +7,15 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
+	"syscall"
 	"testing"
+	"testing/iotest"
 	"time"
 
 	"github.com/stretchr/testify/require"
 
 	"kiosc/cluster/blob"
+	"kiosc/cluster/msg"
 	"kiosc/cluster/oci"
 	"kiosc/cluster/oci/ocitest"
 	"kiosc/cluster/spec"
@@ -153,6 +156,27 @@ func TestDamage_MarkEndsWithRestoredFileOrLastReference(t *testing.T) {
 	require.NoFileExists(t, s.path("base"), "nothing refers to it")
 	require.Zero(t, s.marks())
 	require.Equal(t, notified, s.notified())
+}
+
+// badSector is a store that cannot read one object.
+type badSector struct {
+	blob.Store
+	key string
+}
+
+func (b badSector) Get(ctx context.Context, key string, offset, length int64) (io.ReadCloser, error) {
+	if key == b.key {
+		return io.NopCloser(iotest.ErrReader(syscall.EIO)), nil
+	}
+	return b.Store.Get(ctx, key, offset, length)
+}
+
+func TestDamage_MarksAnUnreadableBlobAndKeepsIt(t *testing.T) {
+	s := newSite(t)
+	s.PushImage(s.Project, first)
+	require.NoError(t, s.archive.Verify(t.Context(), badSector{s.Content, keyOf("first")}, true, func(msg.Text) {}))
+	require.Equal(t, 1, s.marks())
+	require.Empty(t, s.verify(false), "the error was temporary")
 }
 
 // overtaken runs a function after the first read of an object has begun.

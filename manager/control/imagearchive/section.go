@@ -6,6 +6,7 @@ import (
 	"io"
 	"io/fs"
 	"slices"
+	"syscall"
 	"time"
 
 	"kiosc/cluster/blob"
@@ -81,11 +82,14 @@ func isIntact(ctx context.Context, store blob.Store, b oci.Blob, full bool) (boo
 		return oci.Has(ctx, store, b)
 	}
 	err := oci.Copy(ctx, io.Discard, store, b)
-	if errors.Is(err, oci.ErrMismatch) || errors.Is(err, fs.ErrNotExist) {
+	if errors.Is(err, oci.ErrMismatch) || isLost(err) {
 		return false, nil
 	}
 	return err == nil, err
 }
+
+// isLost also covers a blob that the disk cannot read. It is marked but not deleted, because the error may be temporary.
+func isLost(err error) bool { return errors.Is(err, fs.ErrNotExist) || errors.Is(err, syscall.EIO) }
 
 // Collect deletes the blobs that no image, bundle or upload needs, unless they were written or released after keepSince. Calls
 // must not overlap.

@@ -68,6 +68,7 @@ func (r *Reporter) Report(ctx context.Context) (*site.Recovery, error) {
 	}
 	var apps []state.AppRecovery
 	var unverifiedSince time.Time
+	var restored bool
 	var managers []state.Node
 	err = r.State.View(func(tx *state.Tx) (err error) {
 		verification, err1 := tx.Verification()
@@ -75,8 +76,7 @@ func (r *Reporter) Report(ctx context.Context) (*site.Recovery, error) {
 		cluster, _, err3 := tx.Cluster()
 		out.VerifiedAt, out.ReadAt = verification.At, verification.ReadAt
 		if record.ID != "" && tx.FeatureLevel() >= state.Level7 { // earlier levels record no verification
-			unverifiedSince = slices.MaxFunc([]time.Time{verification.At, record.RestoredAt, cluster.CreatedAt},
-				time.Time.Compare)
+			unverifiedSince, restored = cmp.Or(verification.At, cluster.CreatedAt), !record.RestoredAt.IsZero()
 		}
 		if err = errors.Join(err1, err2, err3); err == nil {
 			managers, err = tx.Managers()
@@ -97,6 +97,9 @@ func (r *Reporter) Report(ctx context.Context) (*site.Recovery, error) {
 		general = append(general, storeException(msg.OfError(unavailable), "Make the content store available."))
 	case volumes.off != nil && out.Volumes > 0:
 		general = append(general, storeException(msg.OfError(volumes.off), "Install restic on all managers."))
+	case restored && out.VerifiedAt.IsZero(): // the store may be older than the backup
+		general = append(general, storeException("The content store has not been verified yet.",
+			"Run \"kiosc store verify\"."))
 	case !unverifiedSince.IsZero() && now.Sub(unverifiedSince) > overdue:
 		general = append(general, storeException("The content store has not been verified for more than a week.",
 			"Run \"kiosc store verify\", and check the task store-verify."))

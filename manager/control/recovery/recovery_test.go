@@ -125,4 +125,5 @@ func TestReport_CoversTheBackupAndTheVerification(t *testing.T) {
 	f.Do(&state.ContentStoreRestored{At: time.Now().UTC()})
 	r, _ = f.report()
 	require.Zero(t, r.VerifiedAt, "the store may have changed since the backup")
+	require.Contains(t, problem("store"), "not been verified")
 }
