@@ -190,10 +190,22 @@ func (tx *Tx) weigh(h *Volume) (_ verdict, newest string, _ error) {
 		}
 		newest = h.Host
 	}
-	if slices.ContainsFunc(holders, func(node string) bool { return node != newest && !known(node) }) {
-		return inconclusive, "", nil
+	for _, node := range holders {
+		if node == newest || known(node) {
+			continue
+		}
+		if same, err := tx.shareEngine(node, newest); err != nil || !same {
+			return inconclusive, "", err
+		}
 	}
 	return conclusive, newest, nil
+}
+
+// shareEngine reports whether two hosts have the same Docker Engine, and thus report one volume twice.
+func (tx *Tx) shareEngine(a, b string) (bool, error) {
+	one, _, err := tx.Node(a)
+	other, _, unreadable := tx.Node(b)
+	return one.EngineID != "" && one.EngineID == other.EngineID, errors.Join(err, unreadable)
 }
 
 // reviewAll is review for all volumes.
