@@ -93,8 +93,8 @@ for _ in range(25): os.mkdir("d" * 200); os.chdir("d" * 200)'`,
 		}
 	}
 	s.FailingCLI("task", "run", "store-verify")
-	require.Regexp(t, `(?s)0 of 1 volumes.*Demo / data: Its snapshots are damaged`,
-		s.FailingCLI("store", "status", "--check"))
+	require.Regexp(t, `(?s)0 of 1 volumes.*Demo / data: Its snapshots are damaged`, s.CLI("store", "status"))
+	require.Contains(t, s.FailingCLI("store", "status", "--check"), "exit status 4")
 	admin.inspect("overview-unprotected", "/kioscadmin/overview")
 	s.Agent(2).Start()
 	s.Wait(settling, "the volume is stored again", func() bool { return !s.volume("data").Unprotected })
