@@ -6,7 +6,6 @@ import (
 	"bytes"
 	"cmp"
 	"context"
-	"errors"
 	"io"
 	"path"
 	"strings"
@@ -31,7 +30,7 @@ func (c *Controller) openSnapshot(ctx context.Context, s *state.Snapshot) (*repo
 		return nil, err
 	}
 	if exists, err := repo.has(ctx, repo.key(snapshotFiles, s.ID)); err != nil || !exists {
-		return nil, cmp.Or[error](err, fault.New(fault.NotFound, "The snapshot no longer exists."))
+		return nil, cmp.Or[error](err, errVanished)
 	}
 	return repo, nil
 }
@@ -47,7 +46,7 @@ func (c *Controller) ReadFiles(ctx context.Context, s state.Snapshot, query tran
 	if err == nil {
 		err = snapshotPath{repo, s.ID, path.Join(transfer.SnapshotPath, string(query.Path))}.read(ctx, query, content, w)
 	}
-	if errors.As(err, new(*repositoryError)) && c.store.MayBePersonal(s.Volume) {
+	if isDamage(err) && c.store.MayBePersonal(s.Volume) {
 		return errUnreadable
 	}
 	return userError(err)
@@ -153,7 +152,7 @@ func (c *Controller) RestorePath(ctx context.Context, s state.Snapshot, path []b
 	restore := transfer.RestoreSnapshot{Volume: into, Password: repo.password, Snapshot: s.ID}
 	call := transfer.Call{Job: transfer.RestoreSnapshotPath{Restore: restore, Path: path}}
 	for range unclaimedAttempts {
-		if err = newServer(repo, readOnly).run(ctx, c.cfg.Hosts, node, call); !errors.As(err, new(*repositoryError)) {
+		if err = newServer(repo, readOnly).run(ctx, c.cfg.Hosts, node, call); !isDamage(err) {
 			break
 		}
 	}

@@ -1,7 +1,6 @@
 package snapshots
 
 import (
-	"cmp"
 	"context"
 	"errors"
 
@@ -68,13 +67,9 @@ func (c *Controller) restore(ctx context.Context, s state.Snapshot, node string,
 	progress func(transfer.Progress)) error {
 	ctx, cancel := context.WithTimeout(ctx, jobTimeout)
 	defer cancel()
-	_, _ = c.cfg.Content.Await(ctx) // open reports the error
-	repo, err := c.open(&state.SnapshotRepository{ID: s.Repository, Volume: s.Volume})
+	repo, err := c.openSnapshot(ctx, &s)
 	if err != nil {
 		return err
-	}
-	if exists, err := repo.has(ctx, repo.key(snapshotFiles, s.ID)); err != nil || !exists {
-		return cmp.Or[error](err, errVanished)
 	}
 	server := newServer(repo, readOnly)
 	if progress != nil { // restic 0.14 reports no progress, so the compressed bytes stand in for it
