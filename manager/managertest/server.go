@@ -45,7 +45,7 @@ func (s *Site) Serve(app *fiber.App, stop func()) {
 	require.NoError(s.T, err)
 	ended := make(chan error, 2)
 	go func() { ended <- app.Listener(all) }()
-	go func() { ended <- uploads.Serve(forUploads) }()
+	go func() { ended <- uploads.Serve(lingeringListener{forUploads}) }()
 	transport := &http.Transport{MaxIdleConnsPerHost: AtOnce, DisableCompression: true} // unless a test asks for it
 	s.server = &server{
 		Addr:    all.Addr().String(),
