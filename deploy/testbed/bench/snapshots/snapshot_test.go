@@ -52,12 +52,13 @@ func BenchmarkSnapshot(b *testing.B) {
 		require.NoError(b, err)
 		require.Less(b, status, http.StatusMultipleChoices, string(body))
 	}
-	restic := func(args ...string) {
+	restic := func(args ...string) (cpuSeconds float64) {
 		cmd := exec.Command("restic", args...)
 		cmd.Env = []string{"RESTIC_REPOSITORY=" + plainDir + "/repository", "RESTIC_CACHE_DIR=" + plainDir + "/cache",
 			"RESTIC_PASSWORD=password"}
 		out, err := cmd.CombinedOutput()
 		require.NoError(b, err, string(out))
+		return (cmd.ProcessState.UserTime() + cmd.ProcessState.SystemTime()).Seconds()
 	}
 	samples := make(map[string][]float64)
 	timed := func(unit string, f func()) {
@@ -77,10 +78,15 @@ func BenchmarkSnapshot(b *testing.B) {
 	random := rand.NewChaCha8([32]byte{})
 	for b.Loop() {
 		fill(b, volume, int(gib*filesPerGiB), random)
+		manager, agent := cpuSeconds(b, nodes[0]), cpuSeconds(b, nodes[1])
 		for _, kind := range []string{"", "-unchanged"} {
-			timed("s/restic"+kind, func() { restic("backup", "--quiet", volume) })
+			timed("s/restic"+kind, func() {
+				samples["cpu-s/restic"+kind] = append(samples["cpu-s/restic"+kind], restic("backup", "--quiet", volume))
+			})
 			timed("s/snapshot"+kind, snapshot)
 		}
+		samples["cpu-s/manager"] = append(samples["cpu-s/manager"], cpuSeconds(b, nodes[0])-manager)
+		samples["cpu-s/agent"] = append(samples["cpu-s/agent"], cpuSeconds(b, nodes[1])-agent)
 	}
 	median := func(unit string) float64 { return slices.Sorted(slices.Values(samples[unit]))[len(samples[unit])/2] }
 	for unit := range samples {
@@ -109,4 +115,13 @@ func memory(b *testing.B, node *testbed.Node, field string) (mib float64) {
 	_, err = fmt.Sscan(value, &mib)
 	require.NoError(b, err)
 	return mib / 1024
+}
+
+func cpuSeconds(b *testing.B, node *testbed.Node) float64 {
+	stat, err := os.ReadFile(fmt.Sprintf("/proc/%d/stat", node.PID()))
+	require.NoError(b, err)
+	var user, system float64 // in ticks of 10 ms
+	_, err = fmt.Sscan(strings.Join(strings.Fields(string(stat))[13:15], " "), &user, &system)
+	require.NoError(b, err)
+	return (user + system) / 100
 }
