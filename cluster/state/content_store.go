@@ -27,6 +27,8 @@ type ContentStore struct {
 	FrozenBy string `cbor:",omitempty"`
 	// RestoredAt is when the state was last restored from a backup.
 	RestoredAt time.Time `cbor:",omitzero"`
+	// WasReset means that the store has replaced a lost one since then. It needs Level7.
+	WasReset bool `cbor:",omitempty"`
 }
 
 // ContentStore returns the record of the content store, or the zero value.
@@ -58,6 +60,7 @@ func (c *ContentStoreSet) apply(tx *Tx) (any, error) {
 	}
 	s.ID, s.Location, s.FrozenBy = c.ID, c.Location, c.FrozenBy
 	if c.Reset {
+		s.WasReset = tx.FeatureLevel() >= Level7
 		if err := errors.Join(tx.awaitSnapshotAdoption(), tx.delete(store.Meta, metaVerification)); err != nil {
 			return nil, err
 		}
@@ -76,7 +79,7 @@ func (c *ContentStoreRestored) apply(tx *Tx) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	s.Location, s.FrozenBy, s.RestoredAt = "", "", c.At
+	s.Location, s.FrozenBy, s.RestoredAt, s.WasReset = "", "", c.At, false
 	return nil, s.save(tx)
 }
 

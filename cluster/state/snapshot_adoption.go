@@ -1,10 +1,12 @@
 package state
 
 import (
+	"bytes"
 	"errors"
 	"slices"
 	"time"
 
+	"kiosc/cluster/msg"
 	"kiosc/cluster/store"
 )
 
@@ -44,10 +46,12 @@ func (tx *Tx) AwaitsLevel7() bool {
 type SnapshotAdoptionEnded struct {
 	// At dates the outcomes of the reviews; zero below Level7.
 	At time.Time `cbor:",omitzero"`
+	// Unreadable are the volumes whose repositories could not be searched completely. It needs Level7.
+	Unreadable []VolumeRef `cbor:",omitempty"`
 }
 
 func (c *SnapshotAdoptionEnded) needs() FeatureLevel {
-	if !c.At.IsZero() {
+	if !c.At.IsZero() || len(c.Unreadable) > 0 {
 		return Level7
 	}
 	return 0
@@ -60,7 +64,41 @@ func (c *SnapshotAdoptionEnded) apply(tx *Tx) (any, error) {
 	if tx.FeatureLevel() < Level7 {
 		return nil, err
 	}
-	return nil, errors.Join(err, tx.Volumes().reviewAll(c.At), tx.settlePendingVolumes())
+	for _, r := range c.Unreadable {
+		h, unreadable := tx.Volume(r)
+		if err = errors.Join(err, unreadable); h.Review != nil {
+			h.Review.Unreadable = true
+			err = errors.Join(err, h.save(tx))
+		}
+	}
+	return nil, errors.Join(err, tx.Volumes().settleProvisional(c.At), tx.Volumes().reviewAll(c.At),
+		tx.settlePendingVolumes())
+}
+
+// settleProvisional compares the volumes that were created during the adoption with its result.
+func (vs *Volumes) settleProvisional(at time.Time) error {
+	list, err := vs.tx.volumesWhere(func(raw []byte) bool { return bytes.Contains(raw, []byte("Provisional")) })
+	for _, h := range list {
+		if h.Provisional {
+			h.Provisional = false
+			err = errors.Join(err, h.save(vs.tx), vs.protectAdopted(h.VolumeRef, at))
+		}
+	}
+	return err
+}
+
+// protectAdopted keeps a volume that was created empty from superseding snapshots that were found later. They are not
+// restored automatically, because the new volume may have been in use for days.
+func (vs *Volumes) protectAdopted(r VolumeRef, at time.Time) error {
+	point, err := vs.tx.markSubstitute(r)
+	if err != nil || point.ID == "" {
+		return err
+	}
+	v, err := vs.Describe(r)
+	text := msg.New("The volume %s was created empty while the content store was unavailable, but it has earlier "+
+		"snapshots. Restore one, or take a snapshot to keep the new files.", v.label())
+	vs.tx.touchVolume(r)
+	return errors.Join(err, vs.notify(NoticeVolumeReplaced, &v, text, at))
 }
 
 // SnapshotsAdopted records snapshots that a manager has accepted earlier, and that the state does not know because it

@@ -93,7 +93,7 @@ func (t *VolumeTransfer) moveRecoveryPoint(tx *Tx, at time.Time) error {
 			return err
 		}
 	}
-	v.AwaitsSnapshot = t.Kind == TransferImport || restored.Repository != v.Repository
+	v.AwaitsSnapshot, v.Provisional = t.Kind == TransferImport || restored.Repository != v.Repository, false
 	if v.Repository == "" && restored.ID == "" {
 		return v.save(tx)
 	}

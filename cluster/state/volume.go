@@ -48,6 +48,8 @@ type Volume struct {
 	// AwaitsSnapshot means that the files come from an import or from another repository, so their first snapshot does
 	// not wait for the schedule.
 	AwaitsSnapshot bool `cbor:",omitempty"`
+	// Provisional means that the volume was created empty before the store was searched for its snapshots.
+	Provisional bool `cbor:",omitempty"`
 	// Review is set from the restore of a backup until it is clear which copy is the newest.
 	Review *VolumeReview `cbor:",omitempty"`
 }

@@ -87,7 +87,7 @@ func (c *VolumeCopyChosen) apply(tx *Tx) (any, error) {
 		return nil, err
 	}
 	v := info.record
-	v.Owner, v.Review, v.AwaitsSnapshot = info.Owner.ID, nil, true
+	v.Owner, v.Review, v.AwaitsSnapshot, v.Provisional = info.Owner.ID, nil, true, false
 	v.makeCurrent(tx, c.Node)
 	err = v.save(tx)
 	// The repository may be one that has yet to be adopted.

@@ -259,6 +259,12 @@ func (vs *Volumes) present(r VolumeRef, node string, started bool, at time.Time)
 	if h.home() == "" {
 		h.beginEpoch(vs.tx, node)
 	}
+	// A reservation in a backup may have been fulfilled long ago.
+	if h.Reserved && (replaced || !h.Lost) && !vs.tx.AwaitsVolumesOf(node) && vs.tx.FeatureLevel() >= Level7 {
+		if h.Provisional = vs.tx.SnapshotAdoptionPending(); !h.Provisional && !replaced {
+			err = errors.Join(err, vs.protectAdopted(r, at))
+		}
+	}
 	h.Reserved, h.Lost = false, false
 	return errors.Join(err, h.save(vs.tx), vs.tx.endFailover(r, at))
 }

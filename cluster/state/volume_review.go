@@ -2,6 +2,7 @@ package state
 
 import (
 	"bytes"
+	"cmp"
 	"errors"
 	"slices"
 	"time"
@@ -29,6 +30,8 @@ type VolumeReview struct {
 	LatestAt time.Time `cbor:",omitzero"`
 	// Known are the hosts that had a copy according to the backup or the store. Theirs are not newer than Latest.
 	Known []string `cbor:",omitempty"`
+	// Unreadable means that a part of the evidence in the store cannot be read.
+	Unreadable bool `cbor:",omitempty"`
 	// Undecided means that the evidence is complete and inconclusive, so a user must choose.
 	Undecided bool `cbor:",omitempty"`
 }
@@ -52,6 +55,10 @@ func (h *Volume) ReviewText() msg.Text {
 		return msg.New("After the restore of a backup, Kiosc is checking which copy of the volume %s is the newest. "+
 			"It waits for the content store and for the Docker hosts. If you cannot wait, choose a copy on the "+
 			"volume's page.", h.Name)
+	case r.Unreadable:
+		return msg.New("After the restore of a backup, the volume %s may be outdated, because some of its snapshots "+
+			"cannot be read. Restore a snapshot or choose a copy on the volume's page. Until then, its apps do not "+
+			"start and it gets no snapshots.", h.Name)
 	case r.Latest != "" && !slices.Contains(h.holders(), r.Latest):
 		return msg.New("After the restore of a backup, the volume %s may be outdated, because it was last used on "+
 			"another Docker host. Restore a snapshot or choose a copy on the volume's page. Until then, its apps do "+
@@ -98,7 +105,7 @@ func (tx *Tx) openReviews() error {
 	list, err := tx.VolumeRecords("")
 	for _, h := range list {
 		h.openReview()
-		h.Review.Undecided = false
+		h.Review.Undecided, h.Review.Unreadable = false, false
 		err = errors.Join(err, h.save(tx))
 	}
 	return err
@@ -172,6 +179,8 @@ func (tx *Tx) weigh(h *Volume) (_ verdict, newest string, _ error) {
 	switch {
 	case tx.SnapshotAdoptionPending() || tx.AwaitsVolumesOf(r.Latest):
 		return incomplete, "", nil
+	case r.Unreadable && len(holders) > 0:
+		return inconclusive, "", nil
 	case slices.Contains(holders, r.Latest):
 		newest = r.Latest
 	case r.Latest == "" && h.exists() && known(h.Host) && !tx.AwaitsVolumesOf(h.Host):
@@ -188,6 +197,11 @@ func (tx *Tx) weigh(h *Volume) (_ verdict, newest string, _ error) {
 		if err != nil || r.Latest != "" && tx.raw(bucketNodes, []byte(r.Latest)) == nil && !rejoined {
 			return inconclusive, "", err
 		}
+		if rejoined {
+			if ambiguous, err := tx.hasSupersededRemovedHost(h); err != nil || ambiguous {
+				return inconclusive, "", err
+			}
+		}
 		newest = h.Host
 	}
 	for _, node := range holders {
@@ -199,6 +213,28 @@ func (tx *Tx) weigh(h *Volume) (_ verdict, newest string, _ error) {
 		}
 	}
 	return conclusive, newest, nil
+}
+
+// hasSupersededRemovedHost reports whether a removed host has had the volume before its last use elsewhere. A host with
+// a new ID may be that machine, with a superseded copy.
+func (tx *Tx) hasSupersededRemovedHost(h *Volume) (bool, error) {
+	r, err := tx.CurrentRepository(h.VolumeRef)
+	snapshots, unreadable := tx.SnapshotsOf(h.VolumeRef)
+	last := r.RecoveryPoint.Node
+	if r.Replaced.At.After(r.RecoveryPoint.Time) {
+		last = r.Replaced.Node
+	}
+	last = cmp.Or(h.Review.Latest, last)
+	former := slices.Clone(h.Review.Known)
+	for _, s := range snapshots {
+		former = append(former, s.Node)
+	}
+	slices.Sort(former)
+	removed := slices.DeleteFunc(slices.Compact(former), func(node string) bool {
+		return node == "" || node == last || tx.raw(bucketNodes, []byte(node)) != nil
+	})
+	// Without snapshots, the host of the last use is among the removed ones.
+	return len(removed) > 1 || len(removed) == 1 && last != "", errors.Join(err, unreadable)
 }
 
 // shareEngine reports whether two hosts have the same Docker Engine, and thus report one volume twice.

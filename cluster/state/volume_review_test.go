@@ -277,6 +277,91 @@ func TestReview_OfAHostThatJoinsAgain(t *testing.T) {
 	require.Equal(t, "n4", f.usable(), "the only copy needs no decision")
 }
 
+func TestReview_OfARejoinedHostWhoseCopyMayBeSuperseded(t *testing.T) {
+	failedOver := func(f *recovery) { f.replace(f.take(state.SnapshotManual).ID, "n2", state.TransferDone) }
+	for name, c := range map[string]struct {
+		before  func(*recovery)
+		laterOn string
+		want    string
+	}{
+		"it was always on one host":    {before: snapshotted, laterOn: "n1", want: "n4"},
+		"it has no snapshots":          {want: "n4"},
+		"a failover after the backup":  {before: snapshotted, laterOn: "n2"},
+		"a failover before the backup": {before: failedOver},
+	} {
+		permutations([]string{"n1", "n2", "n4", "store"}, 0, func(order []string) {
+			f := newRestored(t, state.Level7, c.before)
+			f.report("n3", false)
+			for _, step := range order {
+				switch step {
+				case "store":
+					if c.laterOn != "" {
+						f.adopt("", c.laterOn, 2, state.SnapshotScheduled)
+					}
+					f.endAdoption()
+				case "n4":
+					f.join(step)
+					f.report(step, true)
+				default:
+					f.must(&state.NodeRemoved{Node: step, Force: true, At: f.tick()})
+				}
+			}
+			f.report("n4", true)
+			require.Equal(t, c.want, f.usable(), "%s: %v: %+v", name, order, f.volume())
+		})
+	}
+}
+
+func TestReview_AcceptsTwoReportsOfOneDockerEngine(t *testing.T) {
+	for engine, want := range map[string]bool{"same": true, "other": false} {
+		f := newRestored(t, state.Level7, nil)
+		f.must(&state.NodeRegistered{Node: state.Node{ID: "n1", Name: "host1", Role: state.AgentNode, EngineID: "same"}})
+		f.must(&state.NodeRegistered{Node: state.Node{ID: "n2", Name: "host2", Role: state.AgentNode, EngineID: engine}})
+		f.endAdoption()
+		for _, node := range []string{"n1", "n2", "n3"} {
+			f.report(node, node != "n3")
+		}
+		require.Equal(t, want, f.usable() == "n1", engine)
+	}
+}
+
+func TestReview_AsksIfTheStoreHasUnreadableEvidence(t *testing.T) {
+	f := newRestored(t, state.Level7, snapshotted)
+	f.report("n1", true)
+	f.must(&state.SnapshotAdoptionEnded{At: f.tick(), Unreadable: []state.VolumeRef{transferred, {Name: "unknown"}}})
+	v := f.volume()
+	require.Empty(t, f.usable())
+	require.Contains(t, v.ReviewText().String(), "cannot be read")
+	f.must(&state.VolumeCopyChosen{Volume: transferred, Node: "n1", At: f.tick()})
+	require.Equal(t, "n1", f.usable())
+}
+
+func TestAdoption_OutranksAVolumeThatWasCreatedEmpty(t *testing.T) {
+	for _, adoptedFirst := range []bool{false, true} {
+		f := newRestored(t, state.Level7, func(f *recovery) {
+			f.must(&state.FinalSnapshotsSet{Off: true})
+			f.must(&state.VolumeDeleted{Volume: transferred, At: f.tick()})
+		})
+		for _, node := range []string{"n1", "n2", "n3"} {
+			f.report(node, false)
+		}
+		f.must(&state.ActionRequested{Container: "c1", Action: state.Start, Time: f.tick()})
+		in, _ := f.instance("c1")
+		f.must(&state.ContainerPlaced{Container: "c1", Generation: in.Status.Generation, Node: "n1"})
+		require.True(t, f.volume().Reserved)
+		if !adoptedFirst {
+			f.report("n1", true)
+		}
+		adopted := f.adopt(secondRepository, "gone", 1, state.SnapshotScheduled)
+		f.endAdoption()
+		f.report("n1", true)
+		require.Contains(t, f.notified(), state.NoticeVolumeReplaced)
+		f.take(state.SnapshotScheduled)
+		require.Equal(t, adopted, f.point())
+		require.Equal(t, f.take(state.SnapshotManual).ID, f.point())
+	}
+}
+
 // newUndecided returns a volume with a superseded copy on n1, and a newer snapshot from a host that is gone.
 func newUndecided(t *testing.T) (_ *recovery, newer string) {
 	f := newRestored(t, state.Level7, snapshotted)

@@ -68,7 +68,7 @@ func (r *Reporter) Report(ctx context.Context) (*site.Recovery, error) {
 	}
 	var apps []state.AppRecovery
 	var unverifiedSince time.Time
-	var restored bool
+	var restored, reset bool
 	var managers []state.Node
 	err = r.State.View(func(tx *state.Tx) (err error) {
 		verification, err1 := tx.Verification()
@@ -78,6 +78,7 @@ func (r *Reporter) Report(ctx context.Context) (*site.Recovery, error) {
 		if record.ID != "" && tx.FeatureLevel() >= state.Level7 { // earlier levels record no verification
 			unverifiedSince, restored = cmp.Or(verification.At, cluster.CreatedAt), !record.RestoredAt.IsZero()
 		}
+		reset = record.WasReset && verification.At.IsZero()
 		if err = errors.Join(err1, err2, err3); err == nil {
 			managers, err = tx.Managers()
 		}
@@ -91,13 +92,15 @@ func (r *Reporter) Report(ctx context.Context) (*site.Recovery, error) {
 	}
 	unsaved := addApps(out, apps)
 	var general []site.RecoveryException
+	if unavailable != nil || reset {
+		out.RecoverableVersions = 0
+	}
 	switch {
 	case unavailable != nil:
-		out.RecoverableVersions = 0
 		general = append(general, storeException(msg.OfError(unavailable), "Make the content store available."))
 	case volumes.off != nil && out.Volumes > 0:
 		general = append(general, storeException(msg.OfError(volumes.off), "Install restic on all managers."))
-	case restored && out.VerifiedAt.IsZero(): // the store may be older than the backup
+	case reset || restored && out.VerifiedAt.IsZero(): // the store may be empty, or older than the backup
 		general = append(general, storeException("The content store has not been verified yet.",
 			"Run \"kiosc store verify\"."))
 	case !unverifiedSince.IsZero() && now.Sub(unverifiedSince) > overdue:

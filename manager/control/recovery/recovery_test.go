@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/google/uuid"
+	"github.com/prometheus/client_golang/prometheus"
 	"github.com/stretchr/testify/require"
 
 	"kiosc/cluster/blob"
@@ -39,14 +40,18 @@ func (f *fixture) Off() error                                         { return f
 func (f *fixture) Interval() time.Duration                            { return time.Hour }
 func (f *fixture) Vanished(context.Context) ([]state.Snapshot, error) { return f.vanished, nil }
 
-func (f *fixture) report() (r *site.Recovery, exceptions map[string]string) {
-	r, err := (&recovery.Reporter{
+func (f *fixture) reporter() *recovery.Reporter {
+	return &recovery.Reporter{
 		State:     f.Store(),
 		Store:     func() (blob.Store, error) { return f.Content, f.off },
 		Snapshots: f,
 		Backups:   func(context.Context) (site.StoredBackups, error) { return f.stored, nil },
 		Retained:  func() ([]time.Time, error) { return f.backups, nil },
-	}).Report(f.T.Context())
+	}
+}
+
+func (f *fixture) report() (r *site.Recovery, exceptions map[string]string) {
+	r, err := f.reporter().Report(f.T.Context())
 	require.NoError(f.T, err)
 	exceptions = make(map[string]string)
 	for _, e := range r.Exceptions {
@@ -54,6 +59,25 @@ func (f *fixture) report() (r *site.Recovery, exceptions map[string]string) {
 		exceptions[e.Kind+" "+e.Name] = e.Problem.String()
 	}
 	return r, exceptions
+}
+
+// metrics returns the values by name and label.
+func (f *fixture) metrics() map[string]float64 {
+	registry := prometheus.NewRegistry()
+	registry.MustRegister(f.reporter().Collectors()...)
+	families, err := registry.Gather()
+	require.NoError(f.T, err)
+	values := make(map[string]float64)
+	for _, family := range families {
+		for _, m := range family.GetMetric() {
+			name := family.GetName()
+			for _, label := range m.GetLabel() {
+				name += " " + label.GetValue()
+			}
+			values[name] = m.GetGauge().GetValue()
+		}
+	}
+	return values
 }
 
 // take gives a volume a snapshot. changed means that an app has run since.
@@ -126,4 +150,30 @@ func TestReport_CoversTheBackupAndTheVerification(t *testing.T) {
 	r, _ = f.report()
 	require.Zero(t, r.VerifiedAt, "the store may have changed since the backup")
 	require.Contains(t, problem("store"), "not been verified")
+}
+
+func TestReport_CountsVersionsOnlyWhileTheStoreHasThem(t *testing.T) {
+	f := newFixture(t)
+	f.Do(&state.ContentStoreSet{ID: "store"})
+	f.Publish(f.Publishable(f.Project, "App"), "v1")
+	f.take("data", 0, false, 0)
+	f.Volume("new")
+	verified := time.Now().UTC()
+	f.Do(&state.ContentVerified{At: verified})
+	require.Equal(t, map[string]float64{
+		"kiosc_recoverable":                          0,
+		"kiosc_recovery_objects version":             1,
+		"kiosc_recovery_objects volume":              2,
+		"kiosc_recovery_objects_recoverable version": 1,
+		"kiosc_recovery_objects_recoverable volume":  1,
+		"kiosc_store_verified_timestamp_seconds":     float64(verified.Unix()),
+	}, f.metrics())
+
+	f.Do(&state.ContentStoreSet{WasID: "store", ID: "empty", Reset: true})
+	r, exceptions := f.report()
+	require.Equal(t, []int{1, 0}, []int{r.Versions, r.RecoverableVersions})
+	require.Contains(t, exceptions["store "], "not been verified")
+	f.Do(&state.ContentVerified{At: time.Now().UTC()})
+	r, _ = f.report()
+	require.Equal(t, 1, r.RecoverableVersions)
 }

@@ -43,7 +43,7 @@ func (c *Controller) Collect(ctx context.Context) (first error) {
 func (l *leadership) collectIn(ctx context.Context, repo *repository) error {
 	began := time.Now()
 	strays, err := l.reconcile(ctx, repo)
-	if err == nil {
+	if err == nil || errors.Is(err, errBadReceipt) { // its snapshot is no stray, so it stays
 		err = l.repairIfDamaged(ctx, repo)
 	}
 	if err == nil {

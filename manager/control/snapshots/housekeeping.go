@@ -9,7 +9,6 @@ import (
 	"time"
 
 	"kiosc/cluster/blob"
-	"kiosc/cluster/msg"
 	"kiosc/cluster/state"
 )
 
@@ -19,8 +18,6 @@ const (
 	houseRetry = 2 * time.Second
 	// houseTimeout limits a round. The next one continues it.
 	houseTimeout = time.Hour
-	// maxAdopted limits the snapshots in one command.
-	maxAdopted = 1000
 )
 
 // keepHouse does what cannot wait for garbage collection: adoption after a restore, erasure, and noting deletions.
@@ -144,34 +141,6 @@ func (l *leadership) updateDescriptor(ctx context.Context, r *state.SnapshotRepo
 	return nil
 }
 
-// adoptAll compares all repositories with the records of a restored backup.
-func (l *leadership) adoptAll(ctx context.Context) error {
-	all, err := l.allRepositories(ctx)
-	if err != nil {
-		return err
-	}
-	reconcile := func(ctx context.Context, repo *repository) error {
-		if _, err := l.reconcile(ctx, repo); err != nil {
-			return err
-		}
-		return l.dropVanished(ctx, repo)
-	}
-	// Replacements come last, because a restored snapshot can belong to another repository.
-	for _, step := range []func(context.Context, *repository) error{reconcile, l.adoptReplacement} {
-		for _, r := range all {
-			if err := l.maintain(ctx, &r, step); err != nil {
-				return err
-			}
-		}
-	}
-	ended := &state.SnapshotAdoptionEnded{}
-	if level, _ := l.store.FeatureLevel(); level >= state.Level7 {
-		ended.At = time.Now().UTC()
-	}
-	_, err = l.cfg.Node.Propose(ctx, ended)
-	return err
-}
-
 // storedRepositories returns the repositories in the store by ID, with only their IDs and volumes.
 func storedRepositories(ctx context.Context, store blob.Store) (map[string]state.SnapshotRepository, error) {
 	found := make(map[string]state.SnapshotRepository)
@@ -234,108 +203,4 @@ func (l *leadership) maintain(ctx context.Context, r *state.SnapshotRepository,
 		case <-ctx.Done():
 		}
 	}
-}
-
-// reconcile adopts the snapshots that only the store knows. It returns the snapshot files that no manager has accepted.
-func (l *leadership) reconcile(ctx context.Context, repo *repository) (strays []string, err error) {
-	record, recorded, err := l.recordOf(repo)
-	if err != nil || record.Erased {
-		return nil, err
-	}
-	files, err := repo.ids(ctx, snapshotFiles)
-	if err != nil {
-		return nil, err
-	}
-	receipts, err := repo.ids(ctx, receiptFiles)
-	if err != nil {
-		return nil, err
-	}
-	for _, s := range recorded {
-		if !receipts[s.ID] && files[s.ID] && repo.putReceipt(ctx, s) != nil {
-			l.cfg.Logger.Warn("the receipt of a snapshot cannot be written", "volume", repo.volume.Name)
-		}
-		delete(files, s.ID)
-	}
-	var found []state.Snapshot
-	for id := range files {
-		var s state.Snapshot
-		switch ok, err := repo.getJSON(ctx, repo.receiptKey(id), &s); {
-		case err != nil:
-			return nil, err
-		case ok && s.ID == id:
-			found = append(found, s)
-		case !receipts[id]:
-			strays = append(strays, id)
-		}
-	}
-	return strays, l.adopt(ctx, repo, found)
-}
-
-// dropVanished drops the records of the snapshots that the store lacks after a restore or a reset. Retention explains
-// those that are older than a remaining one. The others are reported first.
-func (l *leadership) dropVanished(ctx context.Context, repo *repository) error {
-	_, recorded, err := l.recordOf(repo)
-	if err != nil {
-		return err
-	}
-	files, err := repo.ids(ctx, snapshotFiles)
-	if err != nil {
-		return err
-	}
-	gone := state.SnapshotsMaintained{Volume: repo.volume, Repository: repo.id}
-	lost := state.SnapshotsVerified{Volume: repo.volume, Repository: repo.id, Partial: true, At: time.Now().UTC()}
-	superseded := false
-	for _, s := range recorded {
-		if files[s.ID] {
-			superseded = superseded || s.Reason != state.SnapshotSafety
-			continue
-		}
-		if gone.Removed = append(gone.Removed, s.ID); !superseded && s.ExpiredAt.IsZero() {
-			lost.Unreadable = append(lost.Unreadable, s.ID)
-			lost.Damage = msg.OfError(userError(errMissing(repo.key(snapshotFiles, s.ID))))
-		}
-	}
-	if len(lost.Unreadable) > 0 && l.cfg.Operations.Recorded() {
-		_, err = l.cfg.Node.Propose(ctx, &lost)
-	}
-	if err != nil || len(gone.Removed) == 0 {
-		return err
-	}
-	l.cfg.Logger.Warn("snapshots are no longer in the content store", "volume", repo.volume.Name,
-		"snapshots", len(gone.Removed))
-	_, err = l.cfg.Node.Propose(ctx, &gone)
-	return err
-}
-
-func (l *leadership) adopt(ctx context.Context, repo *repository, found []state.Snapshot) error {
-	if len(found) == 0 {
-		return nil
-	}
-	var d descriptor
-	if _, err := repo.getJSON(ctx, repo.key(receiptFiles, descriptorFile), &d); err != nil {
-		return err
-	}
-	// The first command decides about the volume, so it needs the newest snapshot.
-	slices.SortFunc(found, func(a, b state.Snapshot) int { return b.Time.Compare(a.Time) })
-	for part := range slices.Chunk(found, maxAdopted) {
-		if _, err := l.cfg.Node.Propose(ctx, &state.SnapshotsAdopted{
-			Repository: state.SnapshotRepository{ID: repo.id, Volume: repo.volume, Owner: d.Owner,
-				OwnerName: d.OwnerName, ProjectTitle: d.ProjectTitle, DeletedAt: d.DeletedAt},
-			Snapshots: part,
-		}); err != nil {
-			return err
-		}
-	}
-	return nil
-}
-
-// adoptReplacement keeps a snapshot of discarded files from becoming the recovery point because it is the newest.
-func (l *leadership) adoptReplacement(ctx context.Context, repo *repository) error {
-	var d descriptor
-	if _, err := repo.getJSON(ctx, repo.key(receiptFiles, descriptorFile), &d); err != nil || d.Replaced.At.IsZero() {
-		return err
-	}
-	_, err := l.cfg.Node.Propose(ctx,
-		&state.ReplacementAdopted{Volume: repo.volume, Repository: repo.id, Replacement: d.Replaced})
-	return err
 }

@@ -438,6 +438,11 @@ func TestAdoption_AfterARestore(t *testing.T) {
 	newer := f.take(volumes["known"])
 	forged := filepath.Join(f.dirOf(newer.Volume, newer.Repository), "snapshots", nameOf(nil))
 	require.NoError(t, os.WriteFile(forged, []byte("left by a host"), 0o600))
+	// Neither a damaged receipt nor one that cannot be read blocks the other snapshots.
+	receipt := func(s state.Snapshot) string { return f.dirOf(s.Volume, s.Repository) + "/kiosc/" + s.ID + ".json" }
+	damaged, unreadable := receipt(f.take(volumes["known"])), receipt(f.take(volumes["unknown"]))
+	require.NoError(t, os.WriteFile(damaged, []byte("{"), 0o600))
+	require.NoError(t, errors.Join(os.Remove(unreadable), os.Symlink("/outside", unreadable)))
 	require.NoError(t, f.Erase(t.Context(), volumes["erased"]))
 	f.act(deletedApp, state.Delete, state.Deleted)
 	f.wait("the store knows of the deletion", func() bool {

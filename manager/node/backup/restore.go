@@ -75,6 +75,12 @@ func clearDir(dir string) error {
 // since, and its agents follow only a leader of no older term.
 const termGap = 1 << 20
 
+// restoredTerm also exceeds the terms of clusters that were restored earlier, from any backup, because the clock
+// advances faster than elections.
+func restoredTerm(backup uint64, now time.Time) uint64 {
+	return max(backup+termGap, uint64(max(0, now.UnixMicro())))
+}
+
 func restore(ctx context.Context, h Header, c *contents, o RestoreOptions) error {
 	path := filepath.Join(o.DataDir, datadir.StateFile)
 	if err := store.Create(path, c.records); err != nil {
@@ -125,7 +131,7 @@ func restore(ctx context.Context, h Header, c *contents, o RestoreOptions) error
 		return fmt.Errorf("preparing the restored state: %w", err)
 	}
 	err = consensus.Seed(filepath.Join(o.DataDir, datadir.RaftDir), store,
-		consensus.Member{ID: identity.NodeID, Address: o.ClusterAddress}, index, h.Term+termGap)
+		consensus.Member{ID: identity.NodeID, Address: o.ClusterAddress}, index, restoredTerm(h.Term, now))
 	if err != nil {
 		return err
 	}
