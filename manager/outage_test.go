@@ -61,6 +61,7 @@ func TestOutage_ShownAtEveryEntryPoint(t *testing.T) {
 			}
 			_, body := b.send("GET", siteURL+"/containers/detail/"+id, nil)
 			require.Contains(t, body, c.notice)
+			require.Contains(t, body, "data-since hidden", "the app's start is not the time of the outage")
 			response, body := b.send("GET", siteURL+"/containers/proxy/"+id+"/", nil)
 			require.Equal(t, http.StatusBadGateway, response.StatusCode)
 			require.Contains(t, body, c.notice)

@@ -128,7 +128,10 @@ func (ui *UI) liveState(view apps.ContainerView) liveState {
 		l.HostPort = strconv.Itoa(view.Instance.HostPort)
 	}
 	l.Retries, l.Answering = view.Status().Retries, view.Status().State != state.Running || !view.Status().Silent
-	if l.since = stateSince(&view.Workload); !l.since.IsZero() {
+	if !view.Unreachable { // the stored times say nothing about the host
+		l.since = stateSince(&view.Workload)
+	}
+	if !l.since.IsZero() {
 		l.Since = l.since.UTC().Format(time.RFC3339)
 	}
 	if view.Status().Action != "" {

@@ -182,7 +182,9 @@ func (ui *UI) volumeEntry(v *volumes.Volume) volumeEntry {
 		Transfer:       ui.transferPart(v.Transfer),
 	}
 	row.Status, row.Color = volumeStatus(v.Status)
-	if v.ProjectTitle == "" {
+	if v.FormerProjectTitle != "" {
+		row.Project = msg.New("%s (deleted)", v.FormerProjectTitle)
+	} else if v.ProjectTitle == "" {
 		row.Project = "Deleted project"
 	}
 	switch {

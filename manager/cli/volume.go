@@ -76,7 +76,8 @@ func (c *connection) findVolumeProject(ctx context.Context, name string) (string
 	}
 	for _, v := range all {
 		if !slices.ContainsFunc(projects, func(p project) bool { return p.UUID == v.Project }) {
-			projects = append(projects, project{UUID: v.Project, Title: v.ProjectTitle, FullTitle: v.ProjectTitle})
+			title := cmp.Or(v.ProjectTitle, v.FormerProjectTitle)
+			projects = append(projects, project{UUID: v.Project, Title: title, FullTitle: title})
 		}
 	}
 	p, err := find("project", name, projects)
@@ -116,7 +117,11 @@ func newVolumeList() *cobra.Command {
 func listVolumes(w io.Writer, all []client.Volume) error {
 	var rows [][]string
 	for _, v := range all {
-		rows = append(rows, []string{cmp.Or(v.ProjectTitle, short(v.Project)), volumePattern(v), orDash(v.Owner),
+		title := cmp.Or(v.ProjectTitle, short(v.Project))
+		if v.FormerProjectTitle != "" {
+			title += " (was " + v.FormerProjectTitle + ")"
+		}
+		rows = append(rows, []string{title, volumePattern(v), orDash(v.Owner),
 			volumeSize(v), volumeLimit(v), orDash(v.Host), snapshotAge(v.LatestSnapshot), volumeStatus(v)})
 	}
 	return table(w, "PROJECT | VOLUME | OWNER | SIZE | LIMIT | HOST | RECOVERY POINT | STATUS", rows)

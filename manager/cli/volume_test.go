@@ -48,6 +48,15 @@ func TestVolume_ListsSnapshotsAndRemoves(t *testing.T) {
 	require.Equal(t, "[]\n", s.ok("volume", "ls", "--json"))
 }
 
+func TestVolumeList_NamesADeletedProject(t *testing.T) {
+	s := newSite(t)
+	s.hosts.Put(managertest.Host, s.Volume("data"), make([]byte, 2048))
+	s.ok("volume", "rm", "Mice", "data", "--force")
+	s.ok("project", "rm", "Mice", "--force")
+	s.as("root")
+	require.Regexp(t, s.Project[:8]+` \(was Mice\) +data`, s.ok("volume", "ls", "Mice", "--deleted"))
+}
+
 func TestRemove_ReportsWhatHappensToEachVolume(t *testing.T) {
 	for _, args := range [][]string{{"container", "rm", "Mice/A", "Mice/B"}, {"project", "rm", "Mice", "--force"}} {
 		for off, want := range map[bool]string{

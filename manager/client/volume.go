@@ -22,17 +22,19 @@ const (
 
 // Volume is persistent storage on a Docker host. Methods identify it by its project's UUID and its name.
 type Volume struct {
-	Name         string       `json:"name"`
-	Project      string       `json:"project"`
-	ProjectTitle string       `json:"project_title"` // empty for a deleted project
-	Personal     bool         `json:"personal"`
-	Owner        string       `json:"owner"`    // user name, for a personal volume
-	OwnerID      string       `json:"owner_id"` // the part of the name that {user} stands for
-	Status       VolumeStatus `json:"status"`
-	Host         string       `json:"host"`
-	Size         *int64       `json:"size_bytes"`  // nil until it is measured
-	Limit        int64        `json:"limit_bytes"` // 0 for none
-	Containers   []string     `json:"containers"`  // titles
+	Name         string `json:"name"`
+	Project      string `json:"project"`
+	ProjectTitle string `json:"project_title"` // empty for a deleted project
+	// FormerProjectTitle is set for a deleted volume of a deleted project.
+	FormerProjectTitle string       `json:"former_project_title,omitempty"`
+	Personal           bool         `json:"personal"`
+	Owner              string       `json:"owner"`    // user name, for a personal volume
+	OwnerID            string       `json:"owner_id"` // the part of the name that {user} stands for
+	Status             VolumeStatus `json:"status"`
+	Host               string       `json:"host"`
+	Size               *int64       `json:"size_bytes"`  // nil until it is measured
+	Limit              int64        `json:"limit_bytes"` // 0 for none
+	Containers         []string     `json:"containers"`  // titles
 
 	// RecoveryPoint is the snapshot that a failover or a restore without an ID uses. It need not be the newest one.
 	// LatestSnapshot is its earlier name.

@@ -104,6 +104,9 @@ func (l *leadership) reconcile(ctx context.Context) error {
 			return err
 		}
 	}
+	if err := p.transfers.Drain(ctx, v.transfers); err != nil {
+		return err
+	}
 	for _, c := range v.leaving {
 		if err := p.evacuate(ctx, &c); err != nil {
 			return err

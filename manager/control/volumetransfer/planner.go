@@ -37,11 +37,17 @@ func (c *Controller) Plan(hosts map[string]*schedule.Host, ids []string, restric
 	}
 }
 
-// Schedule starts or ends the active transfers, and requests those that drains need.
+// Schedule starts or ends the active transfers.
 func (p *Planner) Schedule(ctx context.Context, active []state.VolumeTransfer) error {
 	if err := p.advanceQueue(ctx, active); err != nil {
 		return fmt.Errorf("scheduling volume transfers: %w", err)
 	}
+	return nil
+}
+
+// Drain requests the transfers that drains need. It precedes the evacuation of instances, which then wait for their
+// volumes instead of reporting that no host has them.
+func (p *Planner) Drain(ctx context.Context, active []state.VolumeTransfer) error {
 	if err := p.drainVolumes(ctx, active); err != nil {
 		return fmt.Errorf("requesting volume transfers for a drain: %w", err)
 	}

@@ -201,6 +201,9 @@ func (r *reader) entry(record state.Volume, gone *state.SnapshotRepository,
 		Host:         v.Host.Name,
 		deleted:      gone,
 	}
+	if gone != nil {
+		e.ProjectTitle = cmp.Or(e.ProjectTitle, gone.ProjectTitle)
+	}
 	owner := cmp.Or(recorded, v.Owner.ID)
 	return e, in.sees(owner) && (f.owner == "" || f.owner == owner) &&
 		(in.sees(recorded) || strings.Contains(record.Name, r.actor.User.ID)), nil

@@ -37,6 +37,8 @@ type Volume struct {
 	// KeptProblem says why the last attempt has failed.
 	Kept        []client.VolumeConflict
 	KeptProblem msg.Text
+	// FormerProjectTitle is set for a deleted volume of a deleted project.
+	FormerProjectTitle string
 	// Repository tells apart the deleted volumes that had the same name.
 	Repository string
 	// SnapshotsOff means that none can be taken. SnapshotProblem then says why, and otherwise why the last one failed.
@@ -288,6 +290,9 @@ func deletedInfo(info state.VolumeInfo, repository *state.SnapshotRepository) st
 // deleted describes the deleted volume of a repository. It counts as recoverable only once its files are saved.
 func (r *reader) deleted(info state.VolumeInfo, repository *state.SnapshotRepository) (Volume, error) {
 	v := Volume{VolumeInfo: deletedInfo(info, repository), Status: client.VolumeDeleted, Repository: repository.ID}
+	if v.ProjectTitle == "" {
+		v.FormerProjectTitle = repository.ProjectTitle
+	}
 	err := r.addKept(&v, repository.ID)
 	if point := repository.RecoveryPoint; point.ID != "" {
 		v.RecoveryPoint = snapshotView(point, true)
