@@ -89,7 +89,7 @@ func TestPlacements(t *testing.T) {
 	t.Parallel()
 	w := newWorld(t)
 	a := w.newFakeManager("a")
-	w.start(w.config("", a.addr))
+	agent := w.start(w.config("", a.addr))
 	session := a.session()
 	leader := session.lead(1)
 	leader.inventory()
@@ -132,8 +132,18 @@ func TestPlacements(t *testing.T) {
 	require.Greater(t, leader.done(id, 5).Seq, ahead)
 
 	// A cluster that is restored from a backup continues with earlier placements.
+	awaitIdle(t, agent)
 	restored := session.leadAs("restored", 2)
 	restored.inventory()
 	restored.order(id, 2, 1, "start", "wait")
 	require.Equal(t, "running", restored.done(id, 2).State)
+}
+
+// awaitIdle waits for the end of all orders, which follows their last report.
+func awaitIdle(t *testing.T, agent *Agent) {
+	eventually(t, "the last order has ended", func() bool {
+		agent.workers.mu.Lock()
+		defer agent.workers.mu.Unlock()
+		return len(agent.workers.current) == 0
+	})
 }

@@ -47,11 +47,7 @@ func TestPause_IsInvisibleAndAlwaysEnds(t *testing.T) {
 		return info.State.Paused
 	}
 	during := func(limit time.Duration, f func()) bool {
-		eventually(t, "the last order has ended", func() bool {
-			agent.workers.mu.Lock()
-			defer agent.workers.mu.Unlock()
-			return len(agent.workers.current) == 0
-		})
+		awaitIdle(t, agent)
 		throughout, err := agent.pauses.during(t.Context(), volume, limit, func() error {
 			f()
 			return nil

@@ -101,6 +101,7 @@ func TestTwoAgentsWithOneIdentity(t *testing.T) {
 	// over.
 	a.stop()
 	require.NoError(t, a.end())
+	require.Eventually(t, func() bool { return len(n.hostStatus("d1").Managers) == 0 }, soon, 20*time.Millisecond)
 	var b *hostAgent
 	require.Eventually(t, func() bool {
 		b = n.process(copied, "two")

@@ -303,7 +303,7 @@ func (m *recoveryModel) restoreBackup() {
 		"--name", manager.Name, "--advertise", manager.ClusterAddr()).CombinedOutput()
 	require.NoError(m, err, string(out))
 	manager.Start()
-	manager.WaitReady()
+	m.WaitReady()
 	m.Wait(settling, "the app runs on the newest copy", func() bool {
 		m.skipRetryDelay()
 		v := m.volume("data")

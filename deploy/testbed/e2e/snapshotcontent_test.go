@@ -43,6 +43,7 @@ func startBusyDatabase(k *testbed.Kiosc, journal string) busyDatabase {
 		"command": "python3 -c '" + databaseWriter + "' " + journal, "volumes": map[string]string{journal: "/data"},
 		"init": true})
 	k.Act("start", d.id)
+	k.WaitState(appPatience, d.id, "running")
 	k.Wait(appPatience, "the database is filled", func() bool {
 		return strings.Contains(strings.Join(k.Log(d.id), "\n"), "filled")
 	})
