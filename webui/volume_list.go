@@ -144,7 +144,7 @@ func (ui *UI) volumeLister(v *request, path string, f volumes.Filter) lister {
 		f := f
 		f.Pick = func(all []volumes.Entry) []volumes.Entry {
 			all, t.Pager = pageOf(q, path, all, func(e volumes.Entry) []string {
-				return []string{e.Pattern, e.ProjectTitle, e.Owner, e.Host}
+				return []string{e.Pattern, e.ProjectTitle, e.FormerProjectTitle, e.Owner, e.Host}
 			})
 			return all
 		}

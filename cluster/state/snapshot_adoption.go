@@ -46,8 +46,14 @@ func (tx *Tx) AwaitsLevel7() bool {
 type SnapshotAdoptionEnded struct {
 	// At dates the outcomes of the reviews; zero below Level7.
 	At time.Time `cbor:",omitzero"`
-	// Unreadable are the volumes whose repositories could not be searched completely. It needs Level7.
-	Unreadable []VolumeRef `cbor:",omitempty"`
+	// Unreadable are the repositories that could not be searched completely. It needs Level7.
+	Unreadable []RepositoryRef `cbor:",omitempty"`
+}
+
+// RepositoryRef identifies a snapshot repository.
+type RepositoryRef struct {
+	Volume VolumeRef
+	ID     string
 }
 
 func (c *SnapshotAdoptionEnded) needs() FeatureLevel {
@@ -60,26 +66,49 @@ func (c *SnapshotAdoptionEnded) needs() FeatureLevel {
 func (c *SnapshotAdoptionEnded) apply(tx *Tx) (any, error) {
 	tx.touch(TopicSnapshots)
 	tx.touch(TopicPending)
-	err := errors.Join(tx.clear(bucketVolumesDeletedEarly, nil), tx.delete(store.Meta, metaSnapshotAdoption))
+	var err error
+	for _, r := range c.Unreadable {
+		err = errors.Join(err, tx.noteUnreadable(r))
+	}
+	err = errors.Join(err, tx.clear(bucketVolumesDeletedEarly, nil), tx.delete(store.Meta, metaSnapshotAdoption))
 	if tx.FeatureLevel() < Level7 {
 		return nil, err
 	}
-	for _, r := range c.Unreadable {
-		h, unreadable := tx.Volume(r)
-		if err = errors.Join(err, unreadable); h.Review != nil {
-			h.Review.Unreadable = true
-			err = errors.Join(err, h.save(tx))
-		}
-	}
 	return nil, errors.Join(err, tx.Volumes().settleProvisional(c.At), tx.Volumes().reviewAll(c.At),
 		tx.settlePendingVolumes())
+}
+
+// unknownHost stands for the host of a volume of which only an unreadable repository is known.
+const unknownHost = "unknown"
+
+// noteUnreadable has a user decide about the volume of a repository, unless one has done so since the restore.
+func (tx *Tx) noteUnreadable(ref RepositoryRef) error {
+	r, _, err := tx.SnapshotRepository(ref.Volume, ref.ID)
+	if err != nil || !ref.Volume.valid() || r.Erased || !r.DeletedAt.IsZero() ||
+		tx.raw(bucketVolumesDeletedEarly, ref.Volume.key()) != nil {
+		return err
+	}
+	h, err := tx.Volume(ref.Volume)
+	if err == nil && h.Host == "" { // a start must not create it empty
+		h.Host, h.Lost = unknownHost, true
+		h.Owner, err = tx.Volumes().adoptedOwner(ref.Volume)
+	}
+	current, unreadable := tx.CurrentRepository(ref.Volume)
+	content, invalid := tx.ContentStore()
+	if err = errors.Join(err, unreadable, invalid); err != nil ||
+		h.Review == nil && h.exists() && (content.WasReset || current.Replaced.At.After(content.RestoredAt)) {
+		return err
+	}
+	h.openReview()
+	h.Review.Unreadable = true
+	return h.save(tx)
 }
 
 // settleProvisional compares the volumes that were created during the adoption with its result.
 func (vs *Volumes) settleProvisional(at time.Time) error {
 	list, err := vs.tx.volumesWhere(func(raw []byte) bool { return bytes.Contains(raw, []byte("Provisional")) })
 	for _, h := range list {
-		if h.Provisional {
+		if h.Provisional && h.exists() { // otherwise, its creation has yet to be reported
 			h.Provisional = false
 			err = errors.Join(err, h.save(vs.tx), vs.protectAdopted(h.VolumeRef, at))
 		}

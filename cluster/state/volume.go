@@ -48,8 +48,10 @@ type Volume struct {
 	// AwaitsSnapshot means that the files come from an import or from another repository, so their first snapshot does
 	// not wait for the schedule.
 	AwaitsSnapshot bool `cbor:",omitempty"`
-	// Provisional means that the volume was created empty before the store was searched for its snapshots.
+	// Provisional means that a start has reserved the volume before the store was searched for its snapshots.
 	Provisional bool `cbor:",omitempty"`
+	// FormerHosts are the removed hosts that had a copy, if a review has found the volume lost. They may join again.
+	FormerHosts []string `cbor:",omitempty"`
 	// Review is set from the restore of a backup until it is clear which copy is the newest.
 	Review *VolumeReview `cbor:",omitempty"`
 }
@@ -74,7 +76,7 @@ func (h *Volume) dropCopy(node string) {
 
 // beginEpoch makes the data on a host the current copy.
 func (h *Volume) beginEpoch(tx *Tx, host string) {
-	h.Host, h.Partial = host, false
+	h.Host, h.Partial, h.FormerHosts = host, false, nil
 	if tx.FeatureLevel() >= ReleaseA3110a68 {
 		h.Epoch++
 	}
@@ -218,7 +220,7 @@ func (in *Instance) settleVolumes(tx *Tx) error {
 			h.Owner = in.Visitor
 		}
 		h.beginEpoch(tx, in.Node)
-		h.Reserved = reported
+		h.Reserved, h.Provisional = reported, tx.FeatureLevel() >= Level7 && tx.SnapshotAdoptionPending()
 		if err := h.save(tx); err != nil {
 			return err
 		}

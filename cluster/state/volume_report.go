@@ -258,10 +258,10 @@ func (vs *Volumes) present(r VolumeRef, node string, started bool, at time.Time)
 	}
 	if h.home() == "" {
 		h.beginEpoch(vs.tx, node)
+		h.Provisional = false // no start has created this copy
 	}
-	// A reservation in a backup may have been fulfilled long ago.
-	if h.Reserved && (replaced || !h.Lost) && !vs.tx.AwaitsVolumesOf(node) && vs.tx.FeatureLevel() >= Level7 {
-		if h.Provisional = vs.tx.SnapshotAdoptionPending(); !h.Provisional && !replaced {
+	if h.Provisional && !vs.tx.SnapshotAdoptionPending() {
+		if h.Provisional = false; !replaced {
 			err = errors.Join(err, vs.protectAdopted(r, at))
 		}
 	}
@@ -273,7 +273,7 @@ func (vs *Volumes) present(r VolumeRef, node string, started bool, at time.Time)
 // while a lost volume has snapshots, so an inventory has then found the original. If an earlier order creates it, the
 // agent reports it as recreated; if Docker does, it lacks the labels for an inventory, and only the start shows it.
 func (tx *Tx) isReplacement(h *Volume, started bool) (bool, error) {
-	if !h.Lost || !h.Reserved || started || tx.FeatureLevel() < Level7 {
+	if !h.Lost || !h.Reserved || started || h.Provisional || tx.FeatureLevel() < Level7 {
 		return h.Lost && h.Reserved, nil
 	}
 	r, err := tx.CurrentRepository(h.VolumeRef)

@@ -57,8 +57,8 @@ func (h *Volume) ReviewText() msg.Text {
 			"volume's page.", h.Name)
 	case r.Unreadable:
 		return msg.New("After the restore of a backup, the volume %s may be outdated, because some of its snapshots "+
-			"cannot be read. Restore a snapshot or choose a copy on the volume's page. Until then, its apps do not "+
-			"start and it gets no snapshots.", h.Name)
+			"cannot be read. Restore a snapshot, choose a copy or delete the volume on its page. Until then, its apps "+
+			"do not start and it gets no snapshots.", h.Name)
 	case r.Latest != "" && !slices.Contains(h.holders(), r.Latest):
 		return msg.New("After the restore of a backup, the volume %s may be outdated, because it was last used on "+
 			"another Docker host. Restore a snapshot or choose a copy on the volume's page. Until then, its apps do "+
@@ -88,7 +88,7 @@ func (h *Volume) holders() []string {
 // openReview keeps the evidence of a review that was open during the backup.
 func (h *Volume) openReview() {
 	if h.Review == nil {
-		h.Review = &VolumeReview{Repository: h.Repository, Epoch: h.Epoch, Known: h.holders()}
+		h.Review = &VolumeReview{Repository: h.Repository, Epoch: h.Epoch, Known: append(h.holders(), h.FormerHosts...)}
 	}
 }
 
@@ -179,7 +179,7 @@ func (tx *Tx) weigh(h *Volume) (_ verdict, newest string, _ error) {
 	switch {
 	case tx.SnapshotAdoptionPending() || tx.AwaitsVolumesOf(r.Latest):
 		return incomplete, "", nil
-	case r.Unreadable && len(holders) > 0:
+	case r.Unreadable:
 		return inconclusive, "", nil
 	case slices.Contains(holders, r.Latest):
 		newest = r.Latest
@@ -284,6 +284,11 @@ func (vs *Volumes) review(r VolumeRef, at time.Time) error {
 func (vs *Volumes) closeReview(h *Volume, newest string, at time.Time) (err error) {
 	r := h.Review
 	h.Review = nil
+	if newest == "" {
+		h.FormerHosts = slices.DeleteFunc(slices.Clone(r.Known), func(node string) bool {
+			return vs.tx.raw(bucketNodes, []byte(node)) != nil
+		})
+	}
 	superseded := newest != "" && (newest != h.Host || !h.exists())
 	announced := slices.Clone(h.Stale)
 	if superseded {

@@ -1,6 +1,7 @@
 package state_test
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"testing"
@@ -206,13 +207,9 @@ func TestReview_DoesNotWaitForTheSupersededHost(t *testing.T) {
 }
 
 func TestReview_OfAVolumeThatTheBackupDoesNotKnow(t *testing.T) {
-	deleted := func(f *recovery) {
-		f.must(&state.FinalSnapshotsSet{Off: true})
-		f.must(&state.VolumeDeleted{Volume: transferred, At: f.tick()})
-	}
 	for _, snapshot := range []bool{false, true} {
 		permutations([]string{"n1", "n2", "store"}, 0, func(order []string) {
-			f := newRestored(t, state.Level7, deleted)
+			f := newRestored(t, state.Level7, notInTheBackup)
 			for _, step := range order {
 				if step != "store" {
 					f.report(step, true)
@@ -288,6 +285,7 @@ func TestReview_OfARejoinedHostWhoseCopyMayBeSuperseded(t *testing.T) {
 		"it has no snapshots":          {want: "n4"},
 		"a failover after the backup":  {before: snapshotted, laterOn: "n2"},
 		"a failover before the backup": {before: failedOver},
+		"a conflict without snapshots": {before: func(f *recovery) { f.report("n2", true) }},
 	} {
 		permutations([]string{"n1", "n2", "n4", "store"}, 0, func(order []string) {
 			f := newRestored(t, state.Level7, c.before)
@@ -326,22 +324,41 @@ func TestReview_AcceptsTwoReportsOfOneDockerEngine(t *testing.T) {
 }
 
 func TestReview_AsksIfTheStoreHasUnreadableEvidence(t *testing.T) {
-	f := newRestored(t, state.Level7, snapshotted)
-	f.report("n1", true)
-	f.must(&state.SnapshotAdoptionEnded{At: f.tick(), Unreadable: []state.VolumeRef{transferred, {Name: "unknown"}}})
-	v := f.volume()
-	require.Empty(t, f.usable())
-	require.Contains(t, v.ReviewText().String(), "cannot be read")
+	restored := func(before func(*recovery), have bool) *recovery {
+		f := newRestored(t, state.Level7, before)
+		for _, node := range []string{"n1", "n2", "n3"} {
+			f.report(node, have && node == "n1")
+		}
+		f.must(&state.SnapshotAdoptionEnded{At: f.tick(),
+			Unreadable: []state.RepositoryRef{{Volume: transferred, ID: cmp.Or(f.volume().Repository, secondRepository)}}})
+		v := f.volume()
+		require.Empty(t, f.usable())
+		require.Contains(t, v.ReviewText().String(), "cannot be read")
+		require.Contains(t, f.notified(), state.NoticeVolumeUndecided)
+		return f
+	}
+	f := restored(snapshotted, true)
 	f.must(&state.VolumeCopyChosen{Volume: transferred, Node: "n1", At: f.tick()})
 	require.Equal(t, "n1", f.usable())
+
+	f = restored(snapshotted, false)
+	f.replace(f.point(), "n2", state.TransferDone)
+	require.Equal(t, "n2", f.usable())
+
+	f = restored(notInTheBackup, false)
+	f.must(&state.VolumeDeleted{Volume: transferred, At: f.tick()})
+	require.Nil(t, f.volume().Review)
+}
+
+func notInTheBackup(f *recovery) {
+	f.must(&state.FinalSnapshotsSet{Off: true})
+	f.must(&state.VolumeDeleted{Volume: transferred, At: f.tick()})
 }
 
 func TestAdoption_OutranksAVolumeThatWasCreatedEmpty(t *testing.T) {
-	for _, adoptedFirst := range []bool{false, true} {
-		f := newRestored(t, state.Level7, func(f *recovery) {
-			f.must(&state.FinalSnapshotsSet{Off: true})
-			f.must(&state.VolumeDeleted{Volume: transferred, At: f.tick()})
-		})
+	for i, before := range []func(*recovery){notInTheBackup, notInTheBackup, nil, nil} {
+		adoptedFirst := i%2 == 1
+		f := newRestored(t, state.Level7, before)
 		for _, node := range []string{"n1", "n2", "n3"} {
 			f.report(node, false)
 		}
@@ -356,6 +373,10 @@ func TestAdoption_OutranksAVolumeThatWasCreatedEmpty(t *testing.T) {
 		f.endAdoption()
 		f.report("n1", true)
 		require.Contains(t, f.notified(), state.NoticeVolumeReplaced)
+		if v := f.volume(); before == nil && !adoptedFirst { // its review was still open
+			require.True(t, v.Undecided())
+			continue
+		}
 		f.take(state.SnapshotScheduled)
 		require.Equal(t, adopted, f.point())
 		require.Equal(t, f.take(state.SnapshotManual).ID, f.point())

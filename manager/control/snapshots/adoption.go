@@ -12,12 +12,11 @@ import (
 	"kiosc/cluster/state"
 )
 
-const (
-	// maxAdopted limits the snapshots in one command.
-	maxAdopted = 1000
-	// adoptionAttempts is how often a repository is searched before the adoption ends without it.
-	adoptionAttempts = 3
-)
+// maxAdopted limits the snapshots in one command.
+const maxAdopted = 1000
+
+// adoptionPatience is how long a repository may fail before the adoption ends without it.
+var adoptionPatience = 10 * time.Minute
 
 // errBadReceipt means that a snapshot was accepted, and that nothing else is known about it.
 var errBadReceipt = errors.New("the receipt of a snapshot is damaged")
@@ -30,35 +29,50 @@ func (l *leadership) adoptAll(ctx context.Context) error {
 	}
 	reconcile := func(ctx context.Context, repo *repository) error {
 		_, err := l.reconcile(ctx, repo)
-		return errors.Join(err, l.dropVanished(ctx, repo))
+		return cmp.Or(l.dropVanished(ctx, repo), err)
 	}
-	ended := &state.SnapshotAdoptionEnded{}
-	var failure error
+	failures := make(map[string]error)
 	// Replacements come last, because a restored snapshot can belong to another repository.
 	for _, step := range []func(context.Context, *repository) error{reconcile, l.adoptReplacement} {
 		for _, r := range all {
 			if err := l.maintain(ctx, &r, step); err != nil {
-				failure = fmt.Errorf("searching the snapshots of the volume %s: %w", r.Volume.Name, err)
-				ended.Unreadable = append(ended.Unreadable, r.Volume)
+				failures[r.ID] = fmt.Errorf("searching the snapshots of the volume %s: %w", r.Volume.Name, err)
 			}
 		}
 	}
-	if failure != nil {
-		// Only a repository's own failure may end the adoption without it, and not one of the whole store.
-		if _, err := l.allRepositories(ctx); err != nil || !l.cfg.Operations.Recorded() {
-			return failure
-		}
-		if l.failedAdoptions++; l.failedAdoptions < adoptionAttempts {
-			return failure
-		}
-		l.cfg.Logger.Warn("some snapshots cannot be adopted; their volumes need a decision", "error", failure)
+	if err := l.awaitRepositories(failures, len(all)); err != nil {
+		return err
 	}
-	l.failedAdoptions = 0
+	ended := &state.SnapshotAdoptionEnded{}
+	for _, r := range all {
+		if err := failures[r.ID]; err != nil {
+			l.cfg.Logger.Warn("some snapshots cannot be adopted; their volume needs a decision", "error", err)
+			ended.Unreadable = append(ended.Unreadable, state.RepositoryRef{Volume: r.Volume, ID: r.ID})
+		}
+	}
 	if level, _ := l.store.FeatureLevel(); level >= state.Level7 {
 		ended.At = time.Now().UTC()
 	}
 	_, err = l.cfg.Node.Propose(ctx, ended)
 	return err
+}
+
+// awaitRepositories returns one of the failures while a retry can help. A damaged receipt is permanent. If most of the
+// repositories fail, the cause is the store, and the adoption waits for it without a limit.
+func (l *leadership) awaitRepositories(failures map[string]error, total int) (pending error) {
+	since := make(map[string]time.Time)
+	for id, err := range failures {
+		if !errors.Is(err, errBadReceipt) {
+			since[id] = cmp.Or(l.failingSince[id], time.Now())
+		}
+	}
+	l.failingSince = since
+	for id, began := range since {
+		if time.Since(began) < adoptionPatience || 2*len(since) > total || !l.cfg.Operations.Recorded() {
+			pending = failures[id]
+		}
+	}
+	return pending
 }
 
 // reconcile adopts the snapshots that only the store knows. It returns the snapshot files that no manager has accepted.
@@ -93,7 +107,7 @@ func (l *leadership) reconcile(ctx context.Context, repo *repository) (strays []
 			found = append(found, s)
 		case !receipts[id]:
 			strays = append(strays, id)
-		case failure == nil && l.cfg.Operations.Recorded():
+		case failure == nil && l.cfg.Operations.Recorded() && !repo.receiptPrecedes(ctx, id, record.RecoveryPoint.Time):
 			failure = errBadReceipt
 		}
 	}
@@ -167,4 +181,10 @@ func (l *leadership) adoptReplacement(ctx context.Context, repo *repository) err
 	_, err := l.cfg.Node.Propose(ctx,
 		&state.ReplacementAdopted{Volume: repo.volume, Repository: repo.id, Replacement: d.Replaced})
 	return err
+}
+
+// receiptPrecedes reports whether a receipt was certainly written before a time.
+func (r *repository) receiptPrecedes(ctx context.Context, id string, t time.Time) bool {
+	info, err := r.store.Stat(ctx, r.receiptKey(id))
+	return err == nil && info.Modified.Before(t)
 }

@@ -1,5 +1,7 @@
 package snapshots
 
+import "time"
+
 // Cleaning reports whether a requested snapshot still holds its repository. It writes its receipt and applies the
 // retention after its outcome is known.
 func (c *Controller) Cleaning(repository string) bool {
@@ -12,3 +14,5 @@ func (c *Controller) Cleaning(repository string) bool {
 	holder := l.claims[repository]
 	return holder != nil && holder.purpose == forDemand
 }
+
+func init() { adoptionPatience = time.Second }

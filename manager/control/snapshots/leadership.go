@@ -68,8 +68,8 @@ type leadership struct {
 	wake    chan struct{}  // has the scheduler look again
 	// described are the descriptors that housekeeping has written, by repository. Only it uses them.
 	described map[string]descriptor
-	// failedAdoptions counts housekeeping's searches in which a repository was unreadable.
-	failedAdoptions int
+	// failingSince is when housekeeping first failed to adopt a repository, by its ID.
+	failingSince map[string]time.Time
 	// automatic and onDemand have the slots for snapshots; see slotKeys.
 	automatic, onDemand *limiter.Limiter
 	legacy              *operation.Group[string, state.Snapshot] // the requests of Method, by ID

@@ -98,7 +98,7 @@ func TestReset_DropsTheSnapshotsOfALostStore(t *testing.T) {
 	f.take(v)
 	require.False(t, f.record(v).Changed)
 	f.unreachable.Store(true)
-	require.NoError(t, os.RemoveAll(f.dir+"/store"))
+	require.NoError(t, os.Rename(f.dir+"/store", f.dir+"/lost")) // a removal would race with the probe
 	require.NoError(t, f.content.Reset(t.Context()))
 	f.wait("the snapshot is dropped", func() bool { return len(f.ids(v)) == 0 })
 	require.True(t, f.record(v).Changed, "the idle volume is due again")
@@ -430,7 +430,7 @@ func TestAdoption_AfterARestore(t *testing.T) {
 	volumes := make(map[string]state.VolumeRef)
 	inBackup := make(map[string]state.Snapshot)
 	var deletedApp string
-	for _, name := range []string{"known", "erased", "unknown", "deleted"} {
+	for _, name := range []string{"known", "erased", "unknown", "unreadable", "deleted"} {
 		deletedApp, volumes[name] = f.app(name)
 		f.junkRepository(volumes[name])
 		inBackup[name] = f.take(volumes[name])
@@ -438,11 +438,10 @@ func TestAdoption_AfterARestore(t *testing.T) {
 	newer := f.take(volumes["known"])
 	forged := filepath.Join(f.dirOf(newer.Volume, newer.Repository), "snapshots", nameOf(nil))
 	require.NoError(t, os.WriteFile(forged, []byte("left by a host"), 0o600))
-	// Neither a damaged receipt nor one that cannot be read blocks the other snapshots.
-	receipt := func(s state.Snapshot) string { return f.dirOf(s.Volume, s.Repository) + "/kiosc/" + s.ID + ".json" }
-	damaged, unreadable := receipt(f.take(volumes["known"])), receipt(f.take(volumes["unknown"]))
-	require.NoError(t, os.WriteFile(damaged, []byte("{"), 0o600))
-	require.NoError(t, errors.Join(os.Remove(unreadable), os.Symlink("/outside", unreadable)))
+	// Neither a damaged receipt nor an unreadable repository blocks the other snapshots.
+	receipts := func(name string) string { return f.dirOf(volumes[name], inBackup[name].Repository) + "/kiosc" }
+	require.NoError(t, os.WriteFile(receipts("known")+"/"+f.take(volumes["known"]).ID+".json", []byte("{"), 0o600))
+	require.NoError(t, errors.Join(os.RemoveAll(receipts("unreadable")), os.Symlink("/outside", receipts("unreadable"))))
 	require.NoError(t, f.Erase(t.Context(), volumes["erased"]))
 	f.act(deletedApp, state.Delete, state.Deleted)
 	f.wait("the store knows of the deletion", func() bool {
@@ -483,6 +482,10 @@ func TestAdoption_AfterARestore(t *testing.T) {
 	require.Empty(t, restored.ids(volumes["erased"]))
 	require.Equal(t, []string{inBackup["unknown"].ID}, restored.ids(volumes["unknown"]))
 	require.True(t, query(restored, (*state.Tx).Volume, volumes["unknown"]).Lost)
+	for name, want := range map[string]bool{"known": true, "unreadable": true, "unknown": false, "deleted": false} {
+		v := query(restored, (*state.Tx).Volume, volumes[name])
+		require.Equal(t, want, v.Undecided(), name)
+	}
 	deleted := query(restored, (*state.Tx).DeletedVolumes, "")
 	require.Len(t, deleted, 1)
 	require.Equal(t, volumes["deleted"], deleted[0].Volume)

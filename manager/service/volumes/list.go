@@ -66,7 +66,7 @@ func (s *Service) List(a auth.Actor, f Filter) (list []Volume, err error) {
 type Entry struct {
 	state.VolumeRef
 	// Pattern is as in Volume. The others are names.
-	Pattern, ProjectTitle, Owner, Host string
+	Pattern, ProjectTitle, FormerProjectTitle, Owner, Host string
 
 	deleted *state.SnapshotRepository
 	at      int // breaks ties within a project
@@ -201,8 +201,8 @@ func (r *reader) entry(record state.Volume, gone *state.SnapshotRepository,
 		Host:         v.Host.Name,
 		deleted:      gone,
 	}
-	if gone != nil {
-		e.ProjectTitle = cmp.Or(e.ProjectTitle, gone.ProjectTitle)
+	if gone != nil && e.ProjectTitle == "" {
+		e.FormerProjectTitle = gone.ProjectTitle
 	}
 	owner := cmp.Or(recorded, v.Owner.ID)
 	return e, in.sees(owner) && (f.owner == "" || f.owner == owner) &&
