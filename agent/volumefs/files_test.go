@@ -150,3 +150,12 @@ func TestPlace_KeepsTheOwnerOfAReplacedFolder(t *testing.T) {
 	require.Equal(t, "1000:100 2750", d.owner("notebooks"))
 	require.Regexp(t, "^1000:100 ", d.owner("notebooks/new"))
 }
+
+func TestPlace_CountsALargeReplacementBesideTheOldFile(t *testing.T) {
+	d, source := newTree(t), newTree(t)
+	content := string(bytes.Repeat([]byte{1}, 65<<20))
+	d.write("file", content)
+	source.write("new", content)
+	how := transfer.Placement{From: []byte("new"), To: []byte("file"), Replace: true, MaxBytes: 100 << 20}
+	d.requirePlace(transfer.FileOverLimit, source, how)
+}

@@ -1,6 +1,10 @@
 package snapshots
 
-import "time"
+import (
+	"time"
+
+	"kiosc/cluster/state"
+)
 
 // Cleaning reports whether a requested snapshot still holds its repository. It writes its receipt and applies the
 // retention after its outcome is known.
@@ -13,6 +17,11 @@ func (c *Controller) Cleaning(repository string) bool {
 	defer l.mu.Unlock()
 	holder := l.claims[repository]
 	return holder != nil && holder.purpose == forDemand
+}
+
+// Sample is the leader's periodic search for vanished snapshots.
+func (c *Controller) Sample(all ...state.SnapshotRepository) error {
+	return c.current.Load().markVanished(all)
 }
 
 func init() { adoptionPatience = time.Second }

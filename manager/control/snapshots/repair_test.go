@@ -168,6 +168,16 @@ func TestDamage_OfAVanishedSnapshotIsReportedUntilItReturns(t *testing.T) {
 	require.False(t, r.Unprotected())
 }
 
+func TestDamage_OfAVanishedRecoveryPointIsFoundBySampling(t *testing.T) {
+	v := newRealVolume(t)
+	s, _ := v.add("one")
+	v.unreachable.Store(true)
+	require.NoError(t, os.Remove(filepath.Join(v.dirOf(v.ref, s.Repository), "snapshots", s.ID)))
+	require.NoError(t, v.Sample(v.record(v.ref)))
+	require.Equal(t, []string{s.ID}, v.damaged(v.ref))
+	require.NotEmpty(t, v.notices(state.NoticeSnapshotsDamaged))
+}
+
 func TestDamage_OfTheKeyStartsANewRepository(t *testing.T) {
 	v := newRealVolume(t)
 	s, _ := v.add("one")
