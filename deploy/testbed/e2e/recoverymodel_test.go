@@ -304,19 +304,20 @@ func (m *recoveryModel) restoreBackup() {
 	require.NoError(m, err, string(out))
 	manager.Start()
 	m.WaitReady()
-	m.Wait(settling, "the app runs on the newest copy", func() bool {
+	// Only a snapshot shows that the review is over. Until then, the volume can look as it did in the backup.
+	m.WaitWhile(settling, func() string {
 		m.skipRetryDelay()
-		v := m.volume("data")
-		if v.AwaitsDecision {
+		if m.volume("data").AwaitsDecision {
 			fmt.Fprintln(m.Output(), "Kiosc asks which copy to use")
 			m.CLI("volume", "use", "Demo", "data", home, "--force")
 		}
-		return v.Host == home && v.Status == client.VolumeInUse && m.runsOnlyOn(home, m.app)
+		path := "/volumes/api/snapshot/" + m.Project() + "/data"
+		if status, body, err := m.Try(settling, http.MethodPost, path, client.SnapshotInput{}); status != http.StatusCreated {
+			return fmt.Sprintf("a snapshot fails with status %d: %s %v", status, body, err)
+		}
+		return ""
 	})
-	m.Wait(settling, "snapshots work again", func() bool {
-		status, _, _ := m.Try(settling, http.MethodPost, "/volumes/api/snapshot/"+m.Project()+"/data", client.SnapshotInput{})
-		return status == http.StatusCreated
-	})
+	require.Equal(m, home, m.volume("data").Host)
 	m.verify()
 }
 
