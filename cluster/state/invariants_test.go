@@ -193,7 +193,7 @@ func (in invariants) separateRecords(containers []Container, instances []Instanc
 		require.True(in, v.Review == nil || in.tx.FeatureLevel() >= Level7)
 		holders := v.holders()
 		require.Len(in, slices.Compact(slices.Sorted(slices.Values(holders))), len(holders), "a copy is listed twice")
-		require.False(in, v.Undecided() && len(holders) == 0 && !in.tx.awaitsAnyHost() &&
+		require.False(in, v.Undecided() && !v.Review.Unreadable && len(holders) == 0 && !in.tx.awaitsAnyHost() &&
 			!in.tx.SnapshotAdoptionPending(), "a decision has nothing to choose from")
 	}
 }

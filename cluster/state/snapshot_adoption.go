@@ -90,7 +90,7 @@ func (tx *Tx) noteUnreadable(ref RepositoryRef) error {
 	}
 	h, err := tx.Volume(ref.Volume)
 	if err == nil && h.Host == "" { // a start must not create it empty
-		h.Host, h.Lost = unknownHost, true
+		h.Host, h.Epoch, h.Lost = unknownHost, 1, true
 		h.Owner, err = tx.Volumes().adoptedOwner(ref.Volume)
 	}
 	current, unreadable := tx.CurrentRepository(ref.Volume)

@@ -68,14 +68,23 @@ func (r *repository) checkPresent(ctx context.Context, recorded []state.Snapshot
 	return nil
 }
 
-// statsArgs look up all data of a snapshot in the index, which must be repaired. dumpArgs read that data.
-func statsArgs(id string) []string { return []string{"stats", "--mode", "raw-data", id} }
-func dumpArgs(id string) []string  { return []string{"dump", id, "/"} }
+// lookUp reads the folders of a snapshot, and looks up all of its data in the index, which must be repaired.
+func (r *repository) lookUp(ctx context.Context, id string) error {
+	return r.inspect(ctx, "stats", "--mode", "raw-data", id)
+}
 
-// unreadable returns the snapshots that are missing, or for which restic fails with the arguments of test, which is
-// optional. If limited is set, it stops at maxTested once it has found a possible recovery point.
+// readAll also reads that data. A dump alone would skip an unreadable folder without an error.
+func (r *repository) readAll(ctx context.Context, id string) error {
+	if err := r.lookUp(ctx, id); err != nil {
+		return err
+	}
+	return r.inspect(ctx, "dump", id, "/")
+}
+
+// unreadable returns the snapshots that are missing, or that fail test, which is optional. If limited is set, it stops
+// at maxTested once it has found a possible recovery point.
 func (r *repository) unreadable(ctx context.Context, recorded []state.Snapshot, limited bool,
-	test func(id string) []string) (ids []string, err error) {
+	test func(ctx context.Context, id string) error) (ids []string, err error) {
 	files, err := r.ids(ctx, snapshotFiles)
 	if err != nil {
 		return nil, err
@@ -88,7 +97,7 @@ func (r *repository) unreadable(ctx context.Context, recorded []state.Snapshot, 
 		}
 		err = nil
 		if files[s.ID] && test != nil {
-			err = r.inspect(ctx, test(s.ID)...)
+			err = test(ctx, s.ID)
 		}
 		switch {
 		case !files[s.ID] || isDamage(err):

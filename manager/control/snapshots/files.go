@@ -89,6 +89,11 @@ func (p snapshotPath) read(ctx context.Context, query transfer.FileQuery, conten
 			return err
 		}
 	}
+	if content && response.File.Type == transfer.FileFolder { // the dump skips unreadable folders without an error
+		if err := p.repo.restic(ctx, readOnly, "ls", "--recursive", "--no-lock", p.snapshot, p.path); err != nil {
+			return err
+		}
+	}
 	if err := response.Send(w); err != nil || !content {
 		return err
 	}

@@ -107,7 +107,7 @@ func (l *leadership) repair(ctx context.Context, repo *repository, o repairOptio
 	found, err := run.examine(ctx)
 	if err != nil {
 		// A store that rejects writes can still serve a failover.
-		newest, unknown := repo.unreadable(ctx, recorded, true, dumpArgs)
+		newest, unknown := repo.unreadable(ctx, recorded, true, repo.readAll)
 		if unknown == nil && len(newest) > 0 {
 			unknown = run.record(ctx, state.SnapshotsVerified{Damage: damage, Unreadable: newest, Partial: true})
 		}
@@ -154,9 +154,9 @@ func (r *repairRun) examine(ctx context.Context) (found state.SnapshotsVerified,
 	if err != nil {
 		return found, err
 	}
-	test, damage := statsArgs, r.repo.inspect(ctx, "check")
+	test, damage := r.repo.lookUp, r.repo.inspect(ctx, "check")
 	if damage == nil { // a host can upload a pack whose hash is right and whose content is not
-		test, damage = dumpArgs, r.repo.inspect(ctx, "check", "--read-data")
+		test, damage = r.repo.readAll, r.repo.inspect(ctx, "check", "--read-data")
 	}
 	if damage == nil {
 		test, damage = nil, r.repo.checkPresent(ctx, r.snapshots)
@@ -195,7 +195,7 @@ func (r *repairRun) removeCorrupt(ctx context.Context) (found state.SnapshotsVer
 	})
 	if possible := r.canStoreAgain(); len(failing) > 0 || hasPack && !possible {
 		found = state.SnapshotsVerified{Damage: damage, Deferred: true, Unusable: possible}
-		found.Unreadable, err = r.repo.unreadable(ctx, r.snapshots, true, dumpArgs)
+		found.Unreadable, err = r.repo.unreadable(ctx, r.snapshots, true, r.repo.readAll)
 		if r.failed != "" {
 			found.Unreadable = append(found.Unreadable, r.failed)
 		}

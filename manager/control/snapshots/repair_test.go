@@ -3,12 +3,14 @@ package snapshots_test
 import (
 	"context"
 	"crypto/rand"
+	"io"
 	"os"
 	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
 
+	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
 	"kiosc/cluster/msg"
@@ -201,6 +203,24 @@ func TestDamage_MarksOlderSnapshotsWhileTheRepairIsDeferred(t *testing.T) {
 	require.Equal(t, []string{first.ID}, v.damaged(v.ref))
 	r := v.record(v.ref)
 	require.False(t, r.Unprotected(), "the recovery point was read")
+}
+
+// "restic dump" skips a folder that it cannot read, and succeeds.
+func TestDamage_OfAFolderIsMarkedAndFailsItsDownload(t *testing.T) {
+	v := newRealVolume(t)
+	require.NoError(t, os.MkdirAll(filepath.Join(v.source, "a/b/c"), 0o700))
+	s, content := v.add("a/b/c/one")
+	folder := transfer.FileQuery{Path: []byte(".." + v.source)}
+	require.NoError(t, v.ReadFiles(t.Context(), s, folder, true, io.Discard))
+	v.unreachable.Store(true)
+	for pack := range files(v.dirOf(v.ref, s.Repository) + "/data") {
+		if pack != content {
+			corrupt(t, pack) // it begins with the innermost folder
+		}
+	}
+	assert.Error(t, v.ReadFiles(t.Context(), s, folder, true, io.Discard))
+	require.Len(t, v.verify(true), 1)
+	require.Equal(t, []string{s.ID}, v.damaged(v.ref))
 }
 
 func TestDamage_NamesNoFileOfAPersonalVolume(t *testing.T) {

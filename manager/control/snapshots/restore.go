@@ -84,7 +84,7 @@ func (c *Controller) restore(ctx context.Context, s state.Snapshot, node string,
 		return err
 	}
 	// The host's word is no evidence of damage, and its failure can have other causes.
-	if damage := repo.inspect(ctx, statsArgs(s.ID)...); isDamage(damage) {
+	if damage := repo.lookUp(ctx, s.ID); isDamage(damage) {
 		return damage
 	}
 	for key := range server.served {
