@@ -12,6 +12,7 @@ import (
 	"os/exec"
 	"path/filepath"
 	"runtime"
+	"slices"
 	"sync"
 	"syscall"
 	"testing"
@@ -66,10 +67,12 @@ async function call(url) {
 	}
 }
 // TURN over TCP to a host name crashes Chromium's network service, which loses all pending requests. So that call
-// comes last, and the completion signal is repeated until the service has restarted.
-const done = () => fetch("/done").catch(() => new Promise(resume => setTimeout(resume, 100)).then(done));
+// waits until the others have arrived, and the completion signal is repeated until the service has restarted.
+const pause = () => new Promise(resume => setTimeout(resume, 100));
+const arrived = () => fetch("/arrived").then(response => response.ok || pause().then(arrived));
+const done = () => fetch("/done").catch(() => pause().then(done));
 Promise.allSettled(["stun:127.0.0.1:4000", "stun:stun.leak.test", "turn:127.0.0.1:4000", "turn:turn.leak.test",
-	"turn:127.0.0.1:4000?transport=tcp"].map(call))
+	"turn:127.0.0.1:4000?transport=tcp"].map(call)).then(arrived)
 	.then(() => call("turn:tcp.leak.test?transport=tcp")).then(done, done).then(() => clearInterval(busy));
 </script>`
 
@@ -109,11 +112,18 @@ func TestTake_PageReachesOnlyTheDoor(t *testing.T) {
 	})
 
 	var asked sync.Map
+	missing := func(path string) bool {
+		_, ok := asked.Load(path)
+		return !ok
+	}
+	early := []string{"/redirected", "/beacon", "/localhost", "/socket"}
 	door := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		asked.Store(r.URL.Path, true)
 		switch {
 		case r.URL.Path == "/redirect":
 			http.Redirect(w, r, "http://127.0.0.1:4000/redirected", http.StatusFound)
+		case r.URL.Path == "/arrived" && slices.ContainsFunc(early, missing):
+			w.WriteHeader(http.StatusServiceUnavailable)
 		case r.URL.Path == "/app":
 			w.Header().Set("Content-Type", "text/html")
 			fmt.Fprint(w, leakyPage)
@@ -125,8 +135,7 @@ func TestTake_PageReachesOnlyTheDoor(t *testing.T) {
 		door.Listener.Addr().String())
 	require.NoError(t, err)
 	require.NotEmpty(t, png)
-	for _, path := range []string{"/redirected", "/beacon", "/localhost", "/socket", "/done"} {
-		_, ok := asked.Load(path)
-		require.True(t, ok, "%s reached the door", path)
+	for _, path := range append(early, "/done") {
+		require.False(t, missing(path), "%s reached the door", path)
 	}
 }
