@@ -261,7 +261,8 @@ func (vs *Volumes) present(r VolumeRef, node string, started bool, at time.Time)
 		h.Provisional = false // no start has created this copy
 	}
 	if h.Provisional && !vs.tx.SnapshotAdoptionPending() {
-		if h.Provisional = false; !replaced {
+		h.Provisional = false
+		if !replaced { // a replacement is already marked and announced
 			err = errors.Join(err, vs.protectAdopted(r, at))
 		}
 	}

@@ -350,6 +350,15 @@ func TestReview_AsksIfTheStoreHasUnreadableEvidence(t *testing.T) {
 	require.Nil(t, f.volume().Review)
 }
 
+func TestReview_KeepsADecisionThatPrecedesUnreadableEvidence(t *testing.T) {
+	f := newRestored(t, state.Level7, snapshotted)
+	f.report("n1", true)
+	f.must(&state.VolumeCopyChosen{Volume: transferred, Node: "n1", At: f.tick()})
+	f.must(&state.SnapshotAdoptionEnded{At: f.tick(),
+		Unreadable: []state.RepositoryRef{{Volume: transferred, ID: f.volume().Repository}}})
+	require.Equal(t, "n1", f.usable())
+}
+
 func notInTheBackup(f *recovery) {
 	f.must(&state.FinalSnapshotsSet{Off: true})
 	f.must(&state.VolumeDeleted{Volume: transferred, At: f.tick()})

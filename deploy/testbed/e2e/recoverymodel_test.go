@@ -304,7 +304,7 @@ func (m *recoveryModel) restoreBackup() {
 	require.NoError(m, err, string(out))
 	manager.Start()
 	m.WaitReady()
-	// Only a snapshot shows that the review is over. Until then, the volume can look as it did in the backup.
+	// A successful snapshot proves that the review is complete. Before that, the API can report the backup's state.
 	m.WaitWhile(settling, func() string {
 		m.skipRetryDelay()
 		if m.volume("data").AwaitsDecision {

@@ -492,6 +492,19 @@ func TestAdoption_AfterARestore(t *testing.T) {
 	require.Equal(t, "Mice", deleted[0].ProjectTitle)
 }
 
+func TestCollect_KeepsASnapshotWithADamagedReceipt(t *testing.T) {
+	f := newFixture(t)
+	_, v := f.app("data")
+	dir, id := f.junkRepository(v), nameOf(nil)
+	f.take(v)
+	require.NoError(t, os.WriteFile(filepath.Join(dir, "snapshots", id), nil, 0o600))
+	receipt := filepath.Join(dir, "kiosc", id+".json")
+	require.NoError(t, os.WriteFile(receipt, []byte("{"), 0o600))
+	require.NoError(t, os.Chtimes(receipt, time.Time{}, time.Now().Add(time.Hour)))
+	f.collect()
+	require.FileExists(t, filepath.Join(dir, "snapshots", id))
+}
+
 func TestExpired(t *testing.T) {
 	now := time.Date(2026, 3, 18, 12, 30, 0, 0, time.UTC) // a Wednesday
 	var list []state.Snapshot
