@@ -11,6 +11,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"net"
 	"os"
 	"path/filepath"
@@ -68,7 +69,7 @@ const (
 type Manager struct {
 	cfg         Config // as the manager was started
 	settings    *liveconfig.Config[Config]
-	lock        *os.File
+	lock        io.Closer
 	own         keys.Own // what this manager proves itself and seals with
 	cluster     *wire.Listener
 	web         net.Listener

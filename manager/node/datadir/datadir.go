@@ -4,6 +4,7 @@ package datadir
 import (
 	"errors"
 	"fmt"
+	"io"
 	"os"
 	"path/filepath"
 	"syscall"
@@ -45,9 +46,9 @@ func Started(dir string) bool {
 	return !errors.Is(err, os.ErrNotExist)
 }
 
-// Lock makes dir and keeps every other process out of it until the returned file is closed. The lock is the
+// Lock makes dir and keeps every other process out of it until the returned lock is closed. The lock is the
 // kernel's, so that it never outlives its process.
-func Lock(dir string) (*os.File, error) {
+func Lock(dir string) (io.Closer, error) {
 	if err := os.MkdirAll(dir, 0o700); err != nil {
 		return nil, fmt.Errorf("creating the data directory: %w", err)
 	}
@@ -62,7 +63,17 @@ func Lock(dir string) (*os.File, error) {
 		}
 		return nil, fmt.Errorf("locking the data directory: %w", err)
 	}
-	return f, nil
+	return lock{f}, nil
+}
+
+type lock struct{ file *os.File }
+
+// Close unlocks explicitly. A child process shares the open file between fork and exec, and would keep the lock.
+func (l lock) Close() error {
+	if err := errors.Join(syscall.Flock(int(l.file.Fd()), syscall.LOCK_UN), l.file.Close()); err != nil {
+		return fmt.Errorf("unlocking the data directory: %w", err)
+	}
+	return nil
 }
 
 // NoteBackup notes that a manager has given somebody a backup now.
