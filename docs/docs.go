@@ -3,7 +3,7 @@ package docs
 
 import "embed"
 
-// Pages are the files of this directory in Markdown.
+// Pages are the manual's Markdown files and images, and the internals that it links to.
 //
-//go:embed *.md
+//go:embed *.md images/*.png internals/*.md internals/decisions/*.md
 var Pages embed.FS

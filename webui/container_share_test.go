@@ -157,7 +157,11 @@ func TestReview_BookmarkNeverLeadsToABrandedPage(t *testing.T) {
 		wrong := s.post("", "/login/", "username", "nobody", "password", "x", "next", "/containers/proxy/"+id+"/")
 		require.Equal(t, http.StatusUnauthorized, wrong.status)
 		failed := s.get("", "/containers/proxy/lobby/"+id, "Sec-Fetch-Dest", "iframe").body
-		require.NotContains(t, ended+form+wrong.body+failed, "Curie")
+		href = regexp.MustCompile(`href="(/manual/login[^"]*)"`).FindStringSubmatch(form)
+		require.NotNil(t, href, form)
+		help := s.get("", html.UnescapeString(href[1]))
+		require.Equal(t, http.StatusOK, help.status)
+		require.NotContains(t, ended+form+wrong.body+failed+help.body, "Curie")
 	}
 	check()
 	s.post("owner", "/containers/links/revoke/"+id+"/"+s.activeLinks(id)[0].ID)

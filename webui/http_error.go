@@ -4,6 +4,7 @@ import (
 	"errors"
 	"html/template"
 	"io"
+	"slices"
 	"strings"
 
 	"github.com/gofiber/fiber/v2"
@@ -38,6 +39,8 @@ type errorPage struct {
 	Message string
 	// Request is its id, by which the log has the cause; empty where the page says it all.
 	Request string
+	// LoginHelp is set if a login has failed.
+	LoginHelp bool
 }
 
 var errorTemplate = parse("error.html")
@@ -102,6 +105,7 @@ func (ui *UI) fail(c *fiber.Ctx, err error) error {
 	}
 	p := errorPage{frame: ui.plainFrame(c, title), Message: translated}
 	p.Neutral = ui.reviews(c)
+	p.LoginHelp = !p.Neutral && slices.Contains([]string{"/login/", openIDBegin, openIDEnd}, c.Route().Path)
 	if status == fiber.StatusInternalServerError {
 		p.Request = c.Get(fiber.HeaderXRequestID)
 	}

@@ -12,15 +12,68 @@ import (
 
 const manualPath = "/manual/"
 
-// movedManualPages maps the pages of earlier releases to their successors. A page that was split maps to its main part.
+// loginHelpPage is the only page of the manual that needs no login.
+const loginHelpPage = "login"
+
+// movedManualPages maps the pages of earlier releases to their successors, as "page" or "page#anchor". A page that was
+// split maps to its main part.
 var movedManualPages = map[string]string{
-	"manual": "", "README": "", "access": "permissions", "operations": "troubleshooting", "web": "https",
-	"moving-in": "migration", "visitors": "instances",
+	"CONTRIBUTING":            "internals/CONTRIBUTING",
+	"README":                  "",
+	"access":                  "permissions",
+	"architecture":            "internals/architecture",
+	"audit-log":               "monitoring",
+	"authentication":          "users",
+	"backup-format":           "internals/backup-format",
+	"cluster":                 "hosts",
+	"dependency-files":        "dependencies",
+	"deploy-plan":             "dependencies",
+	"directory-accounts":      "users",
+	"disaster-recovery":       "backups",
+	"disk-limits":             "site",
+	"docker":                  "hosts",
+	"egress":                  "site",
+	"email":                   "monitoring",
+	"files":                   "volumes",
+	"https":                   "install",
+	"identity":                "instances",
+	"image-archive":           "backups",
+	"input":                   "container-fields",
+	"limits":                  "container-fields",
+	"long-running-operations": "apps",
+	"manual":                  "",
+	"migration":               "upgrading",
+	"moving-in":               "upgrading",
+	"operations":              "troubleshooting",
+	"performance":             "internals/performance",
+	"projects":                "sharing",
+	"registries":              "cookbook",
+	"reliability":             "internals/reliability",
+	"remote-sites":            "users",
+	"replicas":                "instances",
+	"rstudio":                 "deploying",
+	"runtimes":                "deploying",
+	"safe-updates":            "deploying",
+	"snapshots":               "volumes",
+	"statements":              "internals/statements",
+	"store":                   "backups",
+	"stored-format":           "internals/stored-format",
+	"suspension":              "apps",
+	"templates":               "cookbook",
+	"version-access":          "published-versions",
+	"version-archives":        "published-versions",
+	"visitors":                "instances",
+	"volume-files":            "volumes",
+	"web":                     "install",
 }
 
 func (ui *UI) registerManual(app *fiber.App) {
-	app.Get(manualPath, ui.page(ui.manual))
-	app.Get(manualPath+":page", ui.page(ui.manual))
+	app.Get(manualPath, ui.page(ui.manualIn("")))
+	app.Get(manualPath+loginHelpPage, ui.open(ui.loginHelp))
+	for _, dir := range manualDirs {
+		app.Get(manualPath+dir+":page", ui.page(ui.manualIn(dir)))
+	}
+	app.Get(manualPath+manualImageDir+":name", ui.data(manualImage))
 }
 
 // manualView shows a page of the manual, or the results of a search.
@@ -39,8 +92,12 @@ var manualTemplate = parse("manual.html")
 // Render writes the page.
 func (p manualView) Render(w io.Writer) error { return manualTemplate.Execute(w, p) }
 
-func (ui *UI) manual(v *request) error {
-	name := v.Params("page")
+// manualIn serves the pages of one of manualDirs.
+func (ui *UI) manualIn(dir string) handler {
+	return func(v *request) error { return ui.manual(v, dir+v.Params("page")) }
+}
+
+func (ui *UI) manual(v *request, name string) error {
 	if to, moved := movedManualPages[name]; moved {
 		return v.Redirect(manualPath+to, fiber.StatusMovedPermanently)
 	}
@@ -62,12 +119,34 @@ func (ui *UI) manual(v *request) error {
 	default:
 		p.Hits, p.More = m.search(p.Query)
 	}
+	if strings.HasPrefix(here, manualPath+internalsDir) {
+		here = manualURL(internalsIndexFile)
+	}
 	p.Sidebar = &sidebar{Label: "Manual", Title: "Manual"}
 	p.Sidebar.add("", navLink{Label: "Overview", Href: manualPath, Here: here == manualPath})
 	for _, e := range m.index {
 		p.Sidebar.add(msg.Verbatim(e.group), navLink{Label: msg.Verbatim(e.label), Href: e.href, Here: e.href == here})
 	}
 	return render(v.Ctx, status, p)
+}
+
+// loginHelp shows loginHelpPage. Without a login, it has neither the sidebar nor the search, which would reveal other
+// pages.
+func (ui *UI) loginHelp(c *fiber.Ctx) error {
+	if v, err := ui.loggedIn(c); err == nil {
+		return ui.manual(v, loginHelpPage)
+	}
+	m, err := loadManual()
+	if err != nil {
+		return err
+	}
+	page, exists := m.pages[manualPath+loginHelpPage]
+	if !exists {
+		return errNoPage
+	}
+	p := manualView{frame: ui.plainFrame(c, "Manual"), Page: page}
+	p.Title, p.Neutral = page.Title, ui.reviews(c)
+	return render(c, fiber.StatusOK, p)
 }
 
 // noEmptyHeaders turns a table's empty header cells into plain cells. Markdown has no tables without headers, and

@@ -6,6 +6,8 @@ import (
 	"html/template"
 	"io/fs"
 	"net/url"
+	"path"
+	"slices"
 	"strings"
 	"sync"
 
@@ -21,6 +23,16 @@ import (
 
 // manualIndexFile lists all other pages, in groups. It is the manual's home page and defines its sidebar.
 const manualIndexFile = "README.md"
+
+// The pages in internalsDir are for developers. They are served so that links to them work, but they are not searched,
+// and the sidebar lists only their index.
+const (
+	internalsDir       = "internals/"
+	internalsIndexFile = internalsDir + "README.md"
+)
+
+// manualDirs are the directories of docs.Pages that have pages.
+var manualDirs = []string{"", internalsDir, internalsDir + "decisions/"}
 
 // manual is the embedded documentation. It is immutable after loadManual.
 type manual struct {
@@ -45,14 +57,16 @@ type manualSection struct {
 }
 
 var loadManual = sync.OnceValues(func() (*manual, error) {
-	files, err := fs.Glob(docs.Pages, "*.md")
-	if err != nil {
-		return nil, fmt.Errorf("listing the manual's pages: %w", err)
-	}
 	m := &manual{pages: make(map[string]*manualPage)}
-	for _, file := range files {
-		if err := m.add(file); err != nil {
-			return nil, fmt.Errorf("rendering %s of the manual: %w", file, err)
+	for _, dir := range manualDirs {
+		files, err := fs.Glob(docs.Pages, dir+"*.md")
+		if err != nil {
+			return nil, fmt.Errorf("listing the manual's pages: %w", err)
+		}
+		for _, file := range files {
+			if err := m.add(file); err != nil {
+				return nil, fmt.Errorf("rendering %s of the manual: %w", file, err)
+			}
 		}
 	}
 	return m, nil
@@ -70,11 +84,14 @@ func (m *manual) add(file string) error {
 	if !ok {
 		return fmt.Errorf("line 1 of %s is not a heading", file)
 	}
-	rewriteManualLinks(doc, source)
+	rewriteManualLinks(doc, source, path.Dir(file))
+	rewriteManualImages(doc, path.Dir(file))
 	sections := splitSections(doc, source, manualURL(file))
 	if file == manualIndexFile {
-		m.index = readIndex(doc, source)
-	} else {
+		m.index = slices.DeleteFunc(readIndex(doc, source), func(e manualEntry) bool {
+			return strings.HasPrefix(e.href, manualPath+internalsDir) && e.href != manualURL(internalsIndexFile)
+		})
+	} else if !strings.HasPrefix(file, internalsDir) {
 		m.sections = append(m.sections, sections...)
 	}
 	doc.RemoveChild(doc, title)
@@ -131,9 +148,12 @@ func readIndex(doc ast.Node, source []byte) (entries []manualEntry) {
 	return entries
 }
 
-// descendants returns a node and all nodes below it, in document order.
+// descendants returns a node and all nodes below it, in document order. It skips the alt text of images.
 func descendants(n ast.Node) []ast.Node {
 	all := []ast.Node{n}
+	if n.Kind() == ast.KindImage {
+		return all
+	}
 	for child := n.FirstChild(); child != nil; child = child.NextSibling() {
 		all = append(all, descendants(child)...)
 	}
@@ -177,14 +197,16 @@ func plainText(root ast.Node, source []byte) string {
 	return strings.Join(strings.Fields(out.String()), " ")
 }
 
-// rewriteManualLinks points links between pages to their URLs. Links to other files of the repository become text.
-func rewriteManualLinks(doc ast.Node, source []byte) {
+// rewriteManualLinks points the links of a page in dir to the URLs of other pages. Links to other files of the
+// repository become text.
+func rewriteManualLinks(doc ast.Node, source []byte, dir string) {
 	for _, link := range linksIn(doc) {
 		u, err := url.Parse(string(link.Destination))
 		if err != nil || u.Host != "" || u.Path == "" {
 			continue
 		}
-		target, err := docs.Pages.ReadFile(u.Path)
+		file := path.Join(dir, u.Path)
+		target, err := docs.Pages.ReadFile(file)
 		if err != nil {
 			for child := link.FirstChild(); child != nil; child = link.FirstChild() {
 				link.Parent().InsertBefore(link.Parent(), link, child)
@@ -197,7 +219,7 @@ func rewriteManualLinks(doc ast.Node, source []byte) {
 			title, _, _ := bytes.Cut(target, []byte("\n"))
 			link.ReplaceChild(link, label, ast.NewString(bytes.TrimPrefix(title, []byte("# "))))
 		}
-		u.Path = manualURL(u.Path)
+		u.Path = manualURL(file)
 		link.Destination = []byte(u.String())
 	}
 }

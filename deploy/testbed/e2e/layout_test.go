@@ -115,6 +115,7 @@ func TestPagesFitAndCanBeRead(t *testing.T) {
 	t.Parallel()
 	k := testbed.Start(t, "KIOSC_FIGURES_EVERY=2s")
 	b := open(t, "http://"+k.Addr)
+	b.inspect("login-help", "/manual/login")
 	logIn(b)
 	axe, err := os.ReadFile("../../../webui/frontend/node_modules/axe-core/axe.min.js")
 	require.NoError(t, err)

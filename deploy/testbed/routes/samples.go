@@ -263,6 +263,10 @@ var samples = []Sample{
 	// Administration
 	{routes: `/static/`, fields: ":name=missing.js", Refusal: "404"},
 	{routes: `/manual/.page`, fields: ":page=apps"},
+	{routes: `/manual/internals/.page`, fields: ":page=architecture"},
+	{routes: `/manual/internals/decisions/`, fields: ":page=README"},
+	{routes: `/manual/images/`, fields: ":name=apps.png"},
+	{routes: `/manual/login`, fields: "?next=/", as: Anonymous},
 	{routes: `/manual/$`, fields: "?q=backup"},
 	{routes: `overview/topology`, fields: "?by=cpu"},
 	{routes: `overview/nodes`, fields: "?node={node}"},

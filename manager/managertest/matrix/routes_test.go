@@ -31,6 +31,8 @@ var noRight = []string{
 	"GET /", "GET /follow/", "GET /project/", "GET /follow/project/",
 	"GET /events",                       // asks the addresses that it is given, as whoever asks
 	"GET /manual/", "GET /manual/:page", // for everybody
+	"GET /manual/login", "GET /manual/images/:name", "GET /manual/internals/:page",
+	"GET /manual/internals/decisions/:page",
 	"GET /containers/create/", // leads to the forms that one may use
 	"GET /apps/:name",         // leads to apps that one may open
 	"GET /search/", "GET /search/ajax", "GET /project/api/search",
