@@ -17,7 +17,7 @@ APT_LOCK := flock --close --timeout 3600 deploy/need
 NEED_LOCKED := $(APT_LOCK) deploy/need
 
 .PHONY: run build image dist dist-check assets test test-fast lint bench bench-proxy bench-report e2e soak \
-	screenshots e2e-needs fuzz cli clean
+	screenshots manual-images e2e-needs fuzz cli clean
 
 run: build ## build kiosc and start it on the local Docker Engine
 	@deploy/need docker
@@ -109,9 +109,14 @@ fuzz: build e2e-needs ## fuzz commands, encodings and requests (FUZZ=5m each, SE
 	go test -vet=off ./cluster/state -run '^$$' -fuzz FuzzCommand -fuzztime $(FUZZ) -fuzzminimizetime 50x
 	go test -vet=off -tags e2e -timeout 24h ./deploy/testbed/routes -run Awkward -soak $(FUZZ) -seed $(SEED)
 
-screenshots: build e2e-needs ## capture every page (light, dark, desktop, phone) in e2e-artifacts/pages
-	go test -vet=off -tags e2e -count 1 ./deploy/testbed/e2e -run TestPagesFitAndCanBeRead \
-		-pictures $(CURDIR)/e2e-artifacts/pages
+BROWSER_TEST = TESTBED_PROGRAM=$(abspath $(PROGRAM)) go test -vet=off -tags e2e,screenshots -count 1 \
+	./deploy/testbed/e2e
+
+screenshots: manual-images ## also capture every page (light, dark, desktop, phone) in e2e-artifacts/pages
+	$(BROWSER_TEST) -run TestPagesFitAndCanBeRead -pictures $(CURDIR)/e2e-artifacts/pages
+
+manual-images: build e2e-needs ## capture the manual's screenshots in docs/images
+	$(BROWSER_TEST) -run TestManualImages
 
 e2e-needs: ## install the prerequisites of make e2e: packages, two Docker Engines and two images
 	GOGC=400 $(NEED_LOCKED) docker chromium=chromium chromium-headless-shell=chromium-headless-shell \
@@ -126,9 +131,9 @@ e2e-needs: ## install the prerequisites of make e2e: packages, two Docker Engine
 
 lint: webui/frontend/node_modules/.package-lock.json .ci/lint/node_modules/.package-lock.json ## run static checks
 	@! gofmt -l . | grep -v /node_modules/ >&2 || { echo 'Run gofmt on these files.' >&2; exit 1; }
-	go vet -tags e2e,soak,lint ./...
+	go vet -tags e2e,soak,screenshots,lint ./...
 	$(MAKE) cli
-	go run $(STATICCHECK) -tags e2e,soak,lint ./...
+	go run $(STATICCHECK) -tags e2e,soak,screenshots,lint ./...
 	go run ./deploy/lint vulns go run $(GOVULNCHECK) -format json -db $(VULNDB) ./...
 	@$(NEED_LOCKED) shellcheck=shellcheck git=git
 	go run ./deploy/lint scripts
