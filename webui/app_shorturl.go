@@ -8,7 +8,6 @@ import (
 	"unicode/utf8"
 
 	"github.com/gofiber/fiber/v2"
-	"golang.org/x/text/unicode/norm"
 
 	"kiosc/cluster/fault"
 	"kiosc/cluster/msg"
@@ -16,11 +15,6 @@ import (
 	"kiosc/manager/auth"
 	"kiosc/manager/service/apps"
 	"kiosc/manager/service/versions"
-)
-
-const (
-	shortIDLength = 8  // hex digits of the container's ID
-	maxSlugLength = 40 // characters
 )
 
 var errSeveralApps = fault.New(fault.Conflict, "Several apps have this name. Use the short URL with the app's ID.")
@@ -31,42 +25,12 @@ func (ui *UI) registerShortURL(app *fiber.App) {
 	app.Get(galleryPath+":name"+belowAlias, open)
 }
 
-// shortPath is an app's short URL without the site, such as /apps/kidney-atlas-3f2a9c1e. Only the ID at its end
-// identifies the app, so it still works after a rename or a move.
-func shortPath(container, title string) string {
-	words := []rune(slug(title))
-	name := string(words[:min(len(words), maxSlugLength)])
-	return galleryPath + strings.TrimPrefix(strings.TrimSuffix(name, "-")+"-"+shortID(container), "-")
-}
-
 // sharedPath is the URL to pass on: an app's short URL, or a version's permanent URL.
 func sharedPath(view *apps.ContainerView) string {
 	if view.Container.Version != nil {
 		return versions.Path(view.Container.ID)
 	}
-	return shortPath(view.Container.ID, view.Spec().Title)
-}
-
-func shortID(container string) string { return container[:min(len(container), shortIDLength)] }
-
-// spelledOut are the Latin letters whose ASCII form is not just the letter without its accent.
-var spelledOut = strings.NewReplacer("ä", "ae", "ö", "oe", "ü", "ue", "ß", "ss", "æ", "ae", "œ", "oe", "ø", "o",
-	"ł", "l", "đ", "d", "ð", "d", "þ", "th", "ı", "i")
-
-// slug reduces a title to words joined by dashes. Latin letters become ASCII, and other scripts are kept.
-func slug(title string) string {
-	var kept []rune
-	for _, r := range norm.NFD.String(spelledOut.Replace(strings.ToLower(norm.NFKC.String(title)))) {
-		mark := unicode.IsMark(r)
-		switch {
-		case mark && (len(kept) == 0 || kept[len(kept)-1] <= unicode.MaxASCII):
-		case mark, unicode.IsLetter(r), unicode.IsDigit(r):
-			kept = append(kept, r)
-		default:
-			kept = append(kept, ' ')
-		}
-	}
-	return norm.NFC.String(strings.Join(strings.Fields(string(kept)), "-"))
+	return apps.ShortPath(view.Container.ID, view.Spec().Title)
 }
 
 // titleName is a title as it appears in short URLs without an ID.
@@ -87,13 +51,15 @@ func titleName(title string) string {
 
 // appsNamed returns the apps that a short URL stands for: by ID, else by title, else by an earlier title.
 func (ui *UI) appsNamed(a auth.Actor, name string) ([]apps.Openable, error) {
-	exact, plain := titleName(name), slug(name)
-	if id := plain[strings.LastIndexByte(plain, '-')+1:]; len(id) == shortIDLength {
+	exact, plain := titleName(name), apps.Slug(name)
+	if id := plain[strings.LastIndexByte(plain, '-')+1:]; len(id) == apps.ShortIDLength {
 		if found, err := ui.svc.Apps.OpenableByIDPrefix(a, id); err != nil || len(found) > 0 {
 			return found, err
 		}
 	}
-	matches := func(title string) bool { return titleName(title) == exact || plain != "" && slug(title) == plain }
+	matches := func(title string) bool {
+		return titleName(title) == exact || plain != "" && apps.Slug(title) == plain
+	}
 	return ui.svc.Apps.OpenableWhere(a, func(all []*state.ContainerSummary) (found []*state.ContainerSummary) {
 		for _, fits := range []func(*state.ContainerSummary) bool{
 			func(app *state.ContainerSummary) bool { return titleName(app.Title) == exact },

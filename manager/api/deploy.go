@@ -19,6 +19,7 @@ import (
 	"kiosc/cluster/spec"
 	"kiosc/manager/auth"
 	"kiosc/manager/client"
+	"kiosc/manager/service/apps"
 	"kiosc/manager/service/deploy"
 )
 
@@ -67,6 +68,7 @@ func (a *API) deploy(c *fiber.Ctx, actor auth.Actor) (out client.Deployment, err
 	if r.Container != "" {
 		path := "/containers/proxy/" + r.Container + "/" + strings.ReplaceAll(r.Spec.Path, " ", "%20")
 		out.URL = new(cmp.Or(a.opts.Site, c.BaseURL()) + path)
+		out.ShortURL = new(cmp.Or(a.opts.Site, c.BaseURL()) + apps.ShortPath(r.Container, r.Spec.Title))
 	}
 	for _, d := range r.Differences {
 		out.Settings = append(out.Settings, client.SettingChange{

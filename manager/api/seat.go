@@ -1,6 +1,7 @@
 package api
 
 import (
+	"cmp"
 	"maps"
 	"net/url"
 
@@ -79,6 +80,7 @@ func (a *API) sendSeat(c *fiber.Ctx, actor auth.Actor, awaited map[string]string
 	out.Instance, out.Parameters = orNull(shown.ID), valuesOf(&shown)
 	path := url.URL{Path: "/containers/proxy/" + v.Container.ID + "/", RawQuery: spec.QueryOfValues(out.Parameters)}
 	out.Path = path.String()
+	out.URL = cmp.Or(a.opts.Site, c.BaseURL()) + out.Path
 	return c.JSON(out)
 }
 

@@ -1,8 +1,11 @@
 package api
 
 import (
+	"cmp"
+
 	"github.com/gofiber/fiber/v2"
 
+	"kiosc/cluster/state"
 	"kiosc/manager/auth"
 	"kiosc/manager/client"
 	"kiosc/manager/service/people"
@@ -17,7 +20,7 @@ func (a *API) registerUsers(api fiber.Router) {
 			out:     listOf[client.User](),
 		})
 	a.route(api, "/users/current", projectMedia, reading(a.showSelf)).
-		get(about{summary: "Show the current user", out: client.User{}})
+		get(about{summary: "Show the current user", out: client.CurrentUser{}})
 	a.route(api, "/users/:user<guid>", projectMedia, reading(a.showUser)).
 		get(about{summary: "Show an active user", right: auth.ListContainers, out: client.User{}})
 }
@@ -48,7 +51,14 @@ func (a *API) listUsers(c *fiber.Ctx, actor auth.Actor) error {
 }
 
 func (a *API) showSelf(c *fiber.Ctx, actor auth.Actor) error {
-	out, _ := userOf(people.Found(actor.User))
+	out := client.CurrentUser{SiteURL: cmp.Or(a.opts.Site, c.BaseURL())}
+	out.User, _ = userOf(people.Found(actor.User))
+	if actor.API {
+		out.Token = &client.TokenLimits{Scope: string(cmp.Or(actor.Scope, state.ScopeAll)), Project: actor.Project}
+		if !actor.TokenExpiry.IsZero() {
+			out.Token.ExpiresAt = &actor.TokenExpiry
+		}
+	}
 	return render(c, fiber.StatusOK, out)
 }
 

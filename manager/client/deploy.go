@@ -49,9 +49,10 @@ type RuntimeMatch struct {
 
 // Deployment is what a deployment has done, or what a dry run would do.
 type Deployment struct {
-	// Container and URL are nil in the dry run of a new container.
+	// Container, URL and ShortURL are nil in the dry run of a new container.
 	Container *string `json:"container"`
 	URL       *string `json:"url"`
+	ShortURL  *string `json:"short_url"` // for people; it starts the app if necessary
 	Title     string  `json:"title"`
 	Runtime   *string `json:"runtime"`
 	MainFile  *string `json:"main_file"`

@@ -13,6 +13,8 @@ type Seat struct {
 	Reason *string `json:"reason"`
 	// Path is the app's URL path, with the parameter values in its query.
 	Path string `json:"path"`
+	// URL is Path on this site.
+	URL string `json:"url"`
 }
 
 // The values of Seat.Status.

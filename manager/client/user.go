@@ -16,6 +16,21 @@ type User struct {
 	UUID      string   `json:"sodar_uuid"`
 }
 
+// CurrentUser is the caller. Over the admin socket, it is a superuser without a name.
+type CurrentUser struct {
+	User
+	SiteURL string `json:"site_url"`
+	// Token is nil if the request has no API token.
+	Token *TokenLimits `json:"token"`
+}
+
+// TokenLimits are the restrictions of an API token.
+type TokenLimits struct {
+	Scope     string     `json:"scope"`
+	Project   string     `json:"project,omitempty"`
+	ExpiresAt *time.Time `json:"expires,omitempty"`
+}
+
 // Account is a user as administrators see one.
 type Account struct {
 	ID             string    `json:"sodar_uuid"`
@@ -95,8 +110,8 @@ func (c *Client) User(ctx context.Context, user string) (User, error) {
 }
 
 // CurrentUser returns the caller.
-func (c *Client) CurrentUser(ctx context.Context) (User, error) {
-	return call[User](ctx, c, get("/project/api/users/current"))
+func (c *Client) CurrentUser(ctx context.Context) (CurrentUser, error) {
+	return call[CurrentUser](ctx, c, get("/project/api/users/current"))
 }
 
 // Accounts lists all users, including deactivated ones.
