@@ -112,6 +112,8 @@ type Manager struct {
 
 	// FirstPassword is the generated password of the first admin; empty after the first start.
 	FirstPassword string
+	// FirstStart reports that this start has created the cluster and its first admin.
+	FirstStart bool
 }
 
 // New opens the data directory and the listeners and brings the state up, so that every mistake in the settings shows
@@ -310,6 +312,7 @@ func (m *Manager) assembleDispatch() {
 
 // initialize makes what a new cluster has, which begins with this manager.
 func (m *Manager) initialize(ctx context.Context, ca *pki.CA) error {
+	m.FirstStart = true
 	password := m.cfg.AdminPassword
 	if password == "" {
 		m.FirstPassword = people.NewPassword()

@@ -47,7 +47,7 @@ func TestReadiness_WithDocker(t *testing.T) {
 
 			require.Regexp(t, "the action failed: .*absent",
 				fails("container", "update", id, "--tag", "absent", "--wait"))
-			require.Contains(t, k.CLI("container", "show", id), "running (rollout failed)")
+			require.Contains(t, k.CLI("container", "show", id), "running (deployment failed)")
 			// The Go runtime rejects this value before the app can listen.
 			require.Contains(t, fails("container", "update", id, "--tag", "readiness", "-e", "GOMEMLIMIT=x", "--wait"),
 				"exit code 2")

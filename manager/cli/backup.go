@@ -35,7 +35,7 @@ func newBackup() *cobra.Command {
 			"left unchanged. Use - as FILE to stream the verified backup from a temporary file to standard output.\n" +
 			"\nKeep the passphrase in a safe place: you can't restore the backup without it.\n\n" +
 			"Images and volume snapshots are in the content store (\"kiosc store status\"), not in the backup. Files " +
-			"that containers write outside volumes are in neither.",
+			"that apps write outside volumes are in neither.",
 		Example: "  kiosc backup kiosc.backup --passphrase-file /root/passphrase\n" +
 			"  kiosc backup - --passphrase-file /root/passphrase | ssh vault 'cat >kiosc.backup'\n" +
 			"  kiosc backup verify kiosc.backup --passphrase-file /root/passphrase",

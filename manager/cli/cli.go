@@ -84,12 +84,16 @@ func newRoot(args ...string) *cobra.Command {
 			"one login.\n\n" +
 			"To use an existing site, run \"kiosc login URL\". To try Kiosc on this machine, run \"kiosc dev\". For " +
 			"examples and exit codes, see docs/cli.md or /manual/cli on your site.",
-		SilenceUsage:  true,
-		SilenceErrors: true,
+		SilenceUsage:      true,
+		SilenceErrors:     true,
+		ValidArgsFunction: completeAliases,
 	}
-	addCommands(root, userGroup, newLogin(), newLogout(), newDeploy(), newProject(), newMember(), newContainer(),
-		newTemplate(), newFile(), newLink(), newRegistry(), newImage(), newVolume(), newOperation(), newNotice())
-	selected := func(cmd *cobra.Command) bool { return len(args) > 0 && cmd.Name() == args[0] }
+	addCommands(root, userGroup, newLogin(), newLogout(), newWhoami(), newDeploy(), newLogs(), newProject(),
+		newMember(), newContainer(), newTemplate(), newFile(), newLink(), newRegistry(), newImage(), newVolume(),
+		newOperation(), newNotice())
+	selected := func(cmd *cobra.Command) bool {
+		return len(args) > 0 && (cmd.Name() == args[0] || cmd.HasAlias(args[0]))
+	}
 	if !slices.ContainsFunc(root.Commands(), selected) {
 		addCommands(root, adminGroup, newUser(), newToken(), newQuota(), newAudit(), newImageAllowList(),
 			newDataMount(), newSettings(), newAnnouncement(), newSync(), newRemoteSite(), newCluster(), newManagerSet(),

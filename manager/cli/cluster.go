@@ -28,8 +28,8 @@ func newClusterStatus() *cobra.Command {
 		Use: "status", Short: "Show cluster status",
 		Long: "Shows the leader, the managers and the Docker hosts as one manager sees them. It also works without a " +
 			"quorum, when the cluster is read-only.\n\n" +
-			"LAG is the number of Raft log entries that a manager is behind; a few are normal. CONTAINERS shows " +
-			"active/placed containers.\n\n" +
+			"LAG is the number of Raft log entries that a manager is behind; a few are normal. INSTANCES shows " +
+			"active/placed instances.\n\n" +
 			"With --check, the command exits with 4 if there is no quorum, the responding manager's state is stale, " +
 			"or a node that isn't drained is not ready. Warnings don't affect the exit code.",
 		Example: "  kiosc cluster status\n  kiosc cluster status --json\n  until kiosc cluster status --check; do " +

@@ -103,9 +103,9 @@ m2             bbbbbbbb  voter      ready   0s ago        1204   2    -         
 manager-three  cccccccc  non-voter  down    never         -      -    -             -              -
 
 Docker hosts
-NAME         ID        HEALTH  AVAILABILITY  LAST CONTACT  DOCKER  CPUS    MEMORY        DISK FREE  CONTAINERS  LABELS           VERSION
-host-1       dddddddd  ready   active        1m ago        28.5.2  2.5/16  8.0/31.5 GiB  -          3/5         gpu=true,rack=7  1.2.0
-ho [2Jst 2   eeeeeeee  down    drain         never         -       -       -             -          0/0         -                -
+NAME         ID        HEALTH  AVAILABILITY  LAST CONTACT  DOCKER  CPUS    MEMORY        DISK FREE  INSTANCES  LABELS           VERSION
+host-1       dddddddd  ready   active        1m ago        28.5.2  2.5/16  8.0/31.5 GiB  -          3/5        gpu=true,rack=7  1.2.0
+ho [2Jst 2   eeeeeeee  down    drain         never         -       -       -             -          0/0        -                -
 
 Warnings
 m2  The disk is full.
@@ -142,12 +142,12 @@ func TestNodeList(t *testing.T) {
 	f.answer("GET /kioscadmin/api/cluster", s)
 	stdout, stderr := f.ok("node", "ls")
 	require.Equal(t, "\nWarnings\nm2  The disk is full.\n", stderr)
-	require.Equal(t, `NAME           ID        ROLE                 HEALTH  AVAILABILITY  LAST CONTACT  DISK FREE     CONTAINERS  VERSION
-m1             aaaaaaaa  manager (leader)     ready   -             3h ago        3.0/20.0 GiB  -           1.2.0
-m2             bbbbbbbb  manager (voter)      ready   -             2h ago        -             -           1.2.0
-manager-three  cccccccc  manager (non-voter)  down    -             never         -             -           -
-host-1         dddddddd  agent                ready   active        3h ago        -             3/5         1.2.0
-ho [2Jst 2     eeeeeeee  agent                down    drain         never         -             0/0         -
+	require.Equal(t, `NAME           ID        ROLE                 HEALTH  AVAILABILITY  LAST CONTACT  DISK FREE     INSTANCES  VERSION
+m1             aaaaaaaa  manager (leader)     ready   -             3h ago        3.0/20.0 GiB  -          1.2.0
+m2             bbbbbbbb  manager (voter)      ready   -             2h ago        -             -          1.2.0
+manager-three  cccccccc  manager (non-voter)  down    -             never         -             -          -
+host-1         dddddddd  agent                ready   active        3h ago        -             3/5        1.2.0
+ho [2Jst 2     eeeeeeee  agent                down    drain         never         -             0/0        -
 `, stdout)
 
 	s.Quorum = false

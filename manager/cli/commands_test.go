@@ -77,9 +77,9 @@ var administration = []struct{ command, event string }{
 	{"announcement add Hello --days 1 --public --mail", "announcement_create"},
 	{"announcement ls", ""},
 	{"announcement rm Hello", "announcement_delete"},
-	{"container stop-all", ""}, // each container has an event of its own
-	{"container remove-stopped", ""},
-	{"container stop-unused", "task_run"},
+	{"app stop-all", ""}, // each container has an event of its own
+	{"app remove-stopped", ""},
+	{"app stop-unused", "task_run"},
 	{"remote-site add clinic https://clinic.example.org", "remote_site_create"},
 	{"remote-site ls", ""},
 	{"remote-site projects clinic", ""},
@@ -94,10 +94,10 @@ var administration = []struct{ command, event string }{
 
 // others are commands, or groups of them, that ask no manager or the one of this machine only, that are for the members
 // of projects, or that need an upstream site, a directory, a shared store, a Docker host that answers, or a new cluster.
-var others = []string{"login", "logout",
+var others = []string{"login", "logout", "whoami", "logs",
 	"agent", "completion", "config", "demo", "dev", "help", "manager", "restore", "static", "version",
 	"cluster recover", "volume", "image", "store", "deploy", "operation",
-	"project", "member", "file", "template", "link", "registry", "container", "sync run", "sync set", "docker prune",
+	"project", "member", "file", "template", "link", "registry", "app", "sync run", "sync set", "docker prune",
 	"backup verify", "import", "debug", "notice ls", "notice read", "health", "user retire"}
 
 // TestAdministration_LeavesItsEvents gives each command of administrators as a superuser and as nobody special.
@@ -149,6 +149,16 @@ func TestAdministration_LeavesItsEvents(t *testing.T) {
 	_, stderr, code := admin.run("quota", "set", "site", "--running", "6")
 	require.Zero(t, code, stderr)
 	require.Equal(t, [3]string{"quota_set", "", "[console]"}, [3]string{last().Name, last().User, last().Via})
+}
+
+func TestGreeting_NamesTheSourceOfThePassword(t *testing.T) {
+	first, later, _ := administered(t)
+	var text strings.Builder
+	cli.Greet(&text, first, "data")
+	require.Contains(t, text.String(), "Password: the value of KIOSC_ADMIN_PASSWORD\n")
+	require.NotContains(t, text.String(), passphrase)
+	cli.Greet(&text, later, "data")
+	require.Contains(t, text.String(), "Password: unchanged\n")
 }
 
 // TestEveryCommandIsInATable finds commands of administrators that nobody gives in a test.

@@ -14,7 +14,7 @@ const completionTime = 3 * time.Second
 
 // completers give what an argument can be, by its name in the usage line of a command.
 var completers = map[string]func(context.Context, *connection) ([]cobra.Completion, error){
-	"CONTAINER": func(ctx context.Context, c *connection) ([]cobra.Completion, error) {
+	"APP": func(ctx context.Context, c *connection) ([]cobra.Completion, error) {
 		all, err := c.listContainers(ctx)
 		return completions(all, func(one *container) string { return one.Status }), err
 	},
@@ -51,6 +51,19 @@ func completions[T object](all []T, about func(T) string) (names []cobra.Complet
 		names = append(names, cobra.CompletionWithDesc(plain(strings.Join(o.path(), "/")), plain(about(o))))
 	}
 	return names
+}
+
+// completeAliases completes the aliases of subcommands, which Cobra omits, once their first letter is typed.
+func completeAliases(cmd *cobra.Command, args []string, typed string) (names []cobra.Completion,
+	_ cobra.ShellCompDirective) {
+	for _, sub := range cmd.Commands() {
+		for _, alias := range sub.Aliases {
+			if len(args) == 0 && typed != "" && strings.HasPrefix(alias, typed) {
+				names = append(names, cobra.CompletionWithDesc(alias, sub.Short))
+			}
+		}
+	}
+	return names, cobra.ShellCompDirectiveNoFileComp
 }
 
 // complete has shells complete the arguments of a command, as its usage line names them.

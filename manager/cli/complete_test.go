@@ -19,7 +19,11 @@ func TestCompletion(t *testing.T) {
 		"member add Mice |":          "contributor\nguest\nouts",
 		"member add Mice outsider |": "owner\ndelegate\n",
 		"file put Mice |":            ":0\n", // files of this machine
-		"container st|":              "start\tStart containers\nstop\tStop containers\n",
+		"container st|":              "start\tStart apps\nstop\tStop apps\n",
+		"app stop |":                 "Mice/My app\trunning\n:4\n",
+		"logs |":                     "Mice/My app\trunning\n:4\n",
+		"cont|":                      "container\tManage apps\n:4\n",
+		"ap|":                        "app\tManage apps\n:4\n",
 	} {
 		words := strings.Fields(line)
 		words[len(words)-1] = strings.TrimSuffix(words[len(words)-1], "|")

@@ -12,7 +12,10 @@ import (
 )
 
 func newContainer() *cobra.Command {
-	cmd := &cobra.Command{Use: "container", Short: "Manage containers"}
+	cmd := &cobra.Command{
+		Use: "app", Aliases: []string{"container"}, Short: "Manage apps",
+		Long: "Manages apps. The original Kiosc and the REST API call an app a container.",
+	}
 	addCommands(cmd, userGroup, newContainerList(), newContainerShow(), newContainerCreate(), newContainerUpdate(),
 		newContainerLogs(), newContainerInstances(), newContainerHistory(), newContainerRollback(),
 		newContainerOpen(), newContainerMove(), newContainerDownload(), newContainerPackages())
@@ -49,7 +52,7 @@ func sweepCommand(cmd *cobra.Command, run func(*connection, context.Context) ([]
 			err = showSwept(cmd.OutOrStdout(), all, done, would, none)
 		}
 		if err == nil && refused > 0 {
-			err = fmt.Errorf("%d of %d containers failed or are still pending; run the command again to "+
+			err = fmt.Errorf("%d of %d apps failed or are still pending; run the command again to "+
 				"retry", refused, len(all))
 		}
 		return err
@@ -88,8 +91,8 @@ func showSwept(w io.Writer, all []client.CleanupResult, done, would, none string
 }
 
 const sweepHelp = "\n" +
-	"The command waits up to 20 seconds and reports the result for each container. Containers on an unreachable host " +
-	"are handled when it returns. It exits with 1 if any container failed or is still pending, and is safe to " +
+	"The command waits up to 20 seconds and reports the result for each app. Apps on an unreachable host " +
+	"are handled when it returns. It exits with 1 if any app failed or is still pending, and is safe to " +
 	"repeat.\n\n" +
 	"With --json, each result has sodar_uuid, title, project, state (before the command), done, and detail (the " +
 	"reason if not done)."
@@ -97,27 +100,27 @@ const sweepHelp = "\n" +
 func newRemoveStopped() *cobra.Command {
 	var remove bool
 	cmd := &cobra.Command{
-		Use: "remove-stopped", Aliases: []string{"remove_stopped"}, Short: "Delete stopped containers in all projects",
-		Long: "Lists the exited containers of all projects. With --remove, it permanently deletes them, with their " +
-			"logs and the volumes that no remaining container uses. Personal volumes are kept. The output lists both " +
+		Use: "remove-stopped", Aliases: []string{"remove_stopped"}, Short: "Delete stopped apps in all projects",
+		Long: "Lists the stopped apps of all projects. With --remove, it permanently deletes them, with their " +
+			"logs and the volumes that no remaining app uses. Personal volumes are kept. The output lists both " +
 			"kinds (deleted_volumes, kept_volumes).\n" + sweepHelp,
-		Example: "  kiosc container remove-stopped\n  kiosc container remove-stopped --remove",
+		Example: "  kiosc app remove-stopped\n  kiosc app remove-stopped --remove",
 	}
-	cmd.Flags().BoolVar(&remove, "remove", false, "delete the containers instead of only listing them")
+	cmd.Flags().BoolVar(&remove, "remove", false, "delete the apps instead of only listing them")
 	run := func(c *connection, ctx context.Context) ([]client.CleanupResult, error) {
 		return c.RemoveStopped(ctx, client.RemoveStoppedInput{Remove: remove})
 	}
 	return sweepCommand(cmd, run, "removed", "would be removed",
-		"No stopped containers to remove.")
+		"No stopped apps to remove.")
 }
 
 func newStopAll() *cobra.Command {
 	return sweepCommand(&cobra.Command{
-		Use: "stop-all", Aliases: []string{"stop_all"}, Short: "Stop all containers",
-		Long:    "Stops all running, paused and starting containers in all projects.\n" + sweepHelp,
-		Example: "  kiosc container stop-all",
+		Use: "stop-all", Aliases: []string{"stop_all"}, Short: "Stop all apps",
+		Long:    "Stops all running, paused and starting apps in all projects.\n" + sweepHelp,
+		Example: "  kiosc app stop-all",
 		PreRun:  warnOfBulkDiscard,
-	}, (*connection).StopAll, "stopped", "", "No running containers to stop.")
+	}, (*connection).StopAll, "stopped", "", "No running apps to stop.")
 }
 
 func newStopUnused() *cobra.Command {
@@ -127,7 +130,7 @@ func newStopUnused() *cobra.Command {
 	cmd.Long = "Stops apps that have been idle for longer than their limit and are not busy. Kiosc also does this " +
 		"automatically once a day. The command is the same as \"kiosc task run stop-inactive\", and is safe to " +
 		"repeat."
-	cmd.Example = "  kiosc container stop-unused"
+	cmd.Example = "  kiosc app stop-unused"
 	cmd.PreRun = warnOfBulkDiscard
 	cmd.Args = cobra.NoArgs
 	run := cmd.RunE

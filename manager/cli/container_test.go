@@ -57,7 +57,7 @@ func TestContainerList(t *testing.T) {
 	s := newSite(t)
 	app := s.Running("App")
 	other := s.Container("Other")
-	list := "CONTAINER     UUID      STATUS   NODE      IMAGE\n" +
+	list := "APP           UUID      STATUS   NODE      IMAGE\n" +
 		"Mice / Other  " + other[:8] + "  initial  -         nginx:latest\n" +
 		"Mice / App    " + app[:8] + "  running  docker-1  nginx:latest\n"
 	require.Equal(t, list, s.ok("container", "ls"))
@@ -70,7 +70,7 @@ func TestContainerList(t *testing.T) {
 	require.Contains(t, s.refused(1, "container", "ls", "Rats"), `project "Rats" not found`)
 	s.as("outsider")
 	require.Equal(t, "[]\n", s.ok("container", "ls", "--json"))
-	require.Contains(t, s.refused(1, "container", "stop", "App"), `container "App" not found`)
+	require.Contains(t, s.refused(1, "container", "stop", "App"), `app "App" not found`)
 }
 
 func TestContainerList_ByLabels(t *testing.T) {
@@ -123,7 +123,7 @@ func TestContainerActions(t *testing.T) {
 	s.host(app, state.Failed)
 	stderr := s.refused(1, "container", "restart", "App", "--wait")
 	require.Contains(t, stderr, "kiosc: App: the state is failed instead of running")
-	require.Contains(t, stderr, "kiosc container logs "+app)
+	require.Contains(t, stderr, "kiosc app logs "+app)
 
 	s.ok("container", "start", "App")
 	other := s.Running("Other")
@@ -146,7 +146,7 @@ func TestContainerRemove(t *testing.T) {
 
 	app = s.Running("App")
 	done = s.host(app, state.Failed)
-	require.Contains(t, s.refused(1, "container", "rm", "App", "--wait"), "App: the container could not be removed")
+	require.Contains(t, s.refused(1, "container", "rm", "App", "--wait"), "App: the app could not be removed")
 	done()
 	s.as("guest")
 	require.Contains(t, s.refused(1, "container", "rm", app), "Your role in this project does not allow this action.")
@@ -290,8 +290,13 @@ func TestContainerHistory(t *testing.T) {
 	s.Container("App")
 	s.as("owner")
 	s.ok("container", "update", "App", "--tag", "2")
-	require.Regexp(t, `^VERSION +DATE +USER +CHANGED +IMAGE\n2 +\S+ +owner +tag +-\n1 +\S+ +owner +- +-\n$`,
+	const date = `\d{4}-\d\d-\d\d \d\d:\d\d:\d\d \S+`
+	require.Regexp(t, `^REVISION +DATE +USER +CHANGED +IMAGE\n2 +`+date+` +owner +tag +-\n1 +`+date+` +owner +- +-\n$`,
 		s.ok("container", "history", "App"))
 	require.Regexp(t, `Tag +latest\n`, s.ok("container", "history", "App", "--version", "1"))
+	require.Regexp(t, `Tag +latest\n`, s.ok("app", "history", "App", "--revision", "1"))
+	for _, flag := range []string{"--revision", "--version"} {
+		s.refused(2, "app", "history", "App", flag, "1", "--quiet")
+	}
 	require.Contains(t, s.refused(1, "container", "history", "App", "--version", "7"), "revision 7 of App not found")
 }

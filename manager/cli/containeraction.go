@@ -11,21 +11,21 @@ import (
 
 // containerActions are the actions that have commands of their own, with the status that each leads to.
 var containerActions = []struct{ name, short, status string }{
-	{"start", "Start containers", "running"},
-	{"stop", "Stop containers", "exited"},
-	{"restart", "Restart containers", "running"},
-	{"update-image", "Restart containers with the latest image for their tag", "running"},
-	{"pause", "Pause containers", "paused"},
-	{"unpause", "Resume paused containers", "running"},
+	{"start", "Start apps", "running"},
+	{"stop", "Stop apps", "exited"},
+	{"restart", "Restart apps", "running"},
+	{"update-image", "Restart apps with the latest image for their tag", "running"},
+	{"pause", "Pause apps", "paused"},
+	{"unpause", "Resume paused apps", "running"},
 }
 
 func newContainerActions() (all []*cobra.Command) {
 	for _, a := range containerActions {
 		wait := new(waiting)
 		cmd := overREST(&cobra.Command{
-			Use: a.name + " CONTAINER…", Short: a.short,
+			Use: a.name + " APP…", Short: a.short,
 			Long:    a.short + ".\n\n" + waitHelp,
-			Example: "  kiosc container " + a.name + " Mice/App\n  kiosc container " + a.name + " Mice/App --wait=2m",
+			Example: "  kiosc app " + a.name + " Mice/App\n  kiosc app " + a.name + " Mice/App --wait=2m",
 			Args:    cobra.MinimumNArgs(1),
 		}, func(cmd *cobra.Command, c *connection, args []string) error {
 			return c.actOnContainers(cmd, args, a.name, a.status, wait)
@@ -88,11 +88,11 @@ func (c *connection) printSome(cmd *cobra.Command, ids []string, some []int) err
 func newContainerRemove() *cobra.Command {
 	wait := new(waiting)
 	cmd := overREST(&cobra.Command{
-		Use: "rm CONTAINER…", Short: "Delete containers, including logs and volumes",
-		Long: "Permanently deletes containers, with their logs and the volumes that no other container in the " +
+		Use: "rm APP…", Short: "Delete apps, including logs and volumes",
+		Long: "Permanently deletes apps, with their logs and the volumes that no other app in the " +
 			"project uses. Personal volumes are kept. A volume is deleted only once it has a final snapshot, unless " +
 			"the site has no snapshots. The command reports what happens to each volume.\n\n" + waitHelp,
-		Example: "  kiosc container rm Mice/App --wait",
+		Example: "  kiosc app rm Mice/App --wait",
 		Args:    cobra.MinimumNArgs(1),
 	}, func(cmd *cobra.Command, c *connection, args []string) error {
 		ids, err := c.findContainers(cmd.Context(), args...)

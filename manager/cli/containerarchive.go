@@ -21,12 +21,12 @@ func newContainerExport() *cobra.Command {
 	var file string
 	c := new(connection)
 	cmd := &cobra.Command{
-		Use: "export CONTAINER [NAME]", Short: "Download a published version as an archive",
+		Use: "export APP [NAME]", Short: "Download a published version as an archive",
 		Long: "Writes one tar file with the version's image, code, dependencies, volumes, small files and settings, " +
 			"but no secret values. It runs with plain Docker, and imports into another Kiosc. The file is created " +
 			"only if the archive is complete. With --output -, you must check the exit code. Specify the app and the " +
 			"version's name, or only the version's UUID.",
-		Example: "  kiosc container export Mice/Atlas v1\n  kiosc container export Mice/Atlas v1 -o deposit.tar",
+		Example: "  kiosc app export Mice/Atlas v1\n  kiosc app export Mice/Atlas v1 -o deposit.tar",
 		Args:    cobra.RangeArgs(1, 2),
 	}
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
@@ -92,11 +92,11 @@ func newContainerImport() *cobra.Command {
 	var project, app, secretsFile string
 	cmd := overREST(&cobra.Command{
 		Use: "import FILE", Short: "Import the archive of a published version",
-		Long: "Adds the version in an archive from \"kiosc container export\" to a project, or to one of its apps. " +
+		Long: "Adds the version in an archive from \"kiosc app export\" to a project, or to one of its apps. " +
 			"FILE may be compressed, and is - for standard input. If the version has secret variables, the command " +
 			"lists them, and needs their values with --secrets-from.",
-		Example: "  kiosc container import atlas-v1.tar --project Mice\n" +
-			"  kiosc container import atlas-v1.tar --app Mice/Atlas --secrets-from secrets.env",
+		Example: "  kiosc app import atlas-v1.tar --project Mice\n" +
+			"  kiosc app import atlas-v1.tar --app Mice/Atlas --secrets-from secrets.env",
 		Args: cobra.ExactArgs(1),
 	}, func(cmd *cobra.Command, c *connection, args []string) (err error) {
 		if args[0] == "-" && secretsFile == "-" {
@@ -128,7 +128,7 @@ func newContainerImport() *cobra.Command {
 		})(v, withImportFlags(err))
 	})
 	cmd.Flags().StringVar(&project, "project", "", "the `project` that gets the version")
-	cmd.Flags().StringVar(&app, "app", "", "add the version to this `container`")
+	cmd.Flags().StringVar(&app, "app", "", "add the version to this `app`")
 	cmd.Flags().StringVar(&in.Name, "name", "", "use this version `name` instead of the one in the archive")
 	cmd.Flags().StringVar(&secretsFile, "secrets-from", "",
 		"read secret values, as NAME=value lines or a JSON object, from this `file`, or - for standard input")
@@ -140,7 +140,7 @@ func newContainerImport() *cobra.Command {
 // findImportTarget returns the IDs of a project and of an optional app.
 func (c *connection) findImportTarget(cmd *cobra.Command, project, app string) (projectID, appID string, err error) {
 	if project == "" && app == "" {
-		return "", "", wrongUsage("a project is required. Use --project PROJECT or --app CONTAINER")
+		return "", "", wrongUsage("a project is required. Use --project PROJECT or --app APP")
 	}
 	if project != "" {
 		p, err := c.findProject(cmd.Context(), project)

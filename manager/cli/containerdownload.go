@@ -20,10 +20,10 @@ func newContainerDownload() *cobra.Command {
 	var output string
 	c := new(connection)
 	cmd := &cobra.Command{
-		Use: "download CONTAINER [REVISION]", Short: "Download the deployed code as a zip file",
+		Use: "download APP [REVISION]", Short: "Download the deployed code as a zip file",
 		Long: "Downloads the code of a revision, by default the current one, and prints the file's name. The zip " +
 			"file has neither kiosc.yaml nor skipped files. An existing file is replaced only if --output names it.",
-		Example: "  kiosc container download Mice/App\n  kiosc container download Mice/App 3 -o app.zip",
+		Example: "  kiosc app download Mice/App\n  kiosc app download Mice/App 3 -o app.zip",
 		Args:    cobra.RangeArgs(1, 2),
 	}
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
@@ -46,7 +46,7 @@ func revisionArgument(args []string) (uint64, error) {
 	}
 	number, err := strconv.ParseUint(args[1], 10, 63)
 	if err != nil || number == 0 {
-		return 0, wrongUsage(fmt.Sprintf("%q is not a revision number; see \"kiosc container history\"", args[1]))
+		return 0, wrongUsage(fmt.Sprintf("%q is not a revision number; see \"kiosc app history\"", args[1]))
 	}
 	return number, nil
 }
@@ -73,7 +73,7 @@ func (c *connection) downloadCode(cmd *cobra.Command, name string, number uint64
 	case err != nil:
 		return err
 	case at < 0:
-		return fmt.Errorf("revision %d of %s not found; see \"kiosc container history\"", number, name)
+		return fmt.Errorf("revision %d of %s not found; see \"kiosc app history\"", number, name)
 	case all[at].Bundle == nil:
 		return fmt.Errorf("revision %d of %s has no deployed code", all[at].Version, name)
 	}

@@ -14,8 +14,8 @@ import (
 
 func newContainerShow() *cobra.Command {
 	return overREST(&cobra.Command{
-		Use: "show CONTAINER", Short: "Show a container's status and settings",
-		Example: "  kiosc container show Mice/App\n  kiosc container show Mice/App --json",
+		Use: "show APP", Short: "Show an app's status and settings",
+		Example: "  kiosc app show Mice/App\n  kiosc app show Mice/App --json",
 		Args:    cobra.ExactArgs(1),
 	}, func(cmd *cobra.Command, c *connection, args []string) error {
 		ids, err := c.findContainers(cmd.Context(), args[0])
@@ -64,12 +64,11 @@ func newContainerCreate() *cobra.Command {
 	var fields specFlags
 	var template string
 	cmd := overREST(&cobra.Command{
-		Use: "create PROJECT", Short: "Create a container in a project",
-		Long: "Creates a container in a project. It starts when you run \"kiosc container start\" or a user opens " +
-			"the app.\n\n" +
+		Use: "create PROJECT", Short: "Create an app in a project",
+		Long: "Creates an app in a project. It starts when you run \"kiosc app start\" or a user opens it.\n\n" +
 			specFlagsHelp + " With --template, the template provides the defaults.",
-		Example: "  kiosc container create Mice --title App --repository nginx --tag 1.27 --container-port 80\n" +
-			"  kiosc container create Mice --template Jupyter --title Notebook --env LEVEL=info",
+		Example: "  kiosc app create Mice --title App --repository nginx --tag 1.27 --container-port 80\n" +
+			"  kiosc app create Mice --template Jupyter --title Notebook --env LEVEL=info",
 		Args: cobra.ExactArgs(1),
 	}, func(cmd *cobra.Command, c *connection, args []string) error {
 		p, err := c.findProject(cmd.Context(), args[0])
@@ -114,11 +113,11 @@ func newContainerUpdate() *cobra.Command {
 	var fields specFlags
 	wait := new(waiting)
 	cmd := overREST(&cobra.Command{
-		Use: "update CONTAINER", Short: "Edit a container's settings",
-		Long: "Changes the specified fields. A running or paused container restarts, unless only fields such as the " +
+		Use: "update APP", Short: "Edit an app's settings",
+		Long: "Changes the specified fields. A running or paused app restarts, unless only fields such as the " +
 			"title, description, labels, retries or time limits change. Use --wait to wait for the restart.\n\n" +
 			specFlagsHelp,
-		Example: "  kiosc container update Mice/App --tag 1.28 --wait\n  kiosc container update Mice/App --env " +
+		Example: "  kiosc app update Mice/App --tag 1.28 --wait\n  kiosc app update Mice/App --env " +
 			"LEVEL=debug --memory-limit 2g",
 		Args: cobra.ExactArgs(1),
 	}, func(cmd *cobra.Command, c *connection, args []string) error {
@@ -144,7 +143,7 @@ func newContainerUpdate() *cobra.Command {
 		case rollsOut(before, now, in.SpecInput):
 			now, err = c.awaitRollout(cmd, now, wait)
 		case now.State == "failed":
-			c.warn(`The container had failed and was not restarted. Run "kiosc container start".`)
+			c.warn(`The app had failed and was not restarted. Run "kiosc app start".`)
 		}
 		return output(cmd, c, showContainer)(now, err)
 	})

@@ -17,11 +17,11 @@ import (
 func newContainerHistory() *cobra.Command {
 	var number uint64
 	cmd := overREST(&cobra.Command{
-		Use: "history CONTAINER", Short: "List the revisions of a container",
-		Long: "Lists a container's revisions with their images, newest first. With --version, it shows the\n" +
-			"settings of one revision. Use \"kiosc container rollback\" to restore one.",
-		Example: "  kiosc container history Mice/App\n" +
-			"  kiosc container history Mice/App --version 2 --json | kiosc container update Mice/App --from -",
+		Use: "history APP", Short: "List the revisions of an app",
+		Long: "Lists an app's revisions with their images, newest first. With --revision, it shows the\n" +
+			"settings of one revision. Use \"kiosc app rollback\" to restore one.",
+		Example: "  kiosc app history Mice/App\n" +
+			"  kiosc app history Mice/App --revision 2 --json | kiosc app update Mice/App --from -",
 		Args: cobra.ExactArgs(1),
 	}, func(cmd *cobra.Command, c *connection, args []string) error {
 		ids, err := c.findContainers(cmd.Context(), args[0])
@@ -39,9 +39,11 @@ func newContainerHistory() *cobra.Command {
 				})
 			}
 		}
-		return fmt.Errorf("revision %d of %s not found; see \"kiosc container history\"", number, args[0])
+		return fmt.Errorf("revision %d of %s not found; see \"kiosc app history\"", number, args[0])
 	})
-	cmd.Flags().Uint64Var(&number, "version", 0, "show the settings of this revision")
+	cmd.Flags().Uint64Var(&number, "revision", 0, "show the settings of this revision")
+	cmd.Flags().Uint64Var(&number, "version", 0, "same as --revision")
+	cmd.Flags().Lookup("version").Hidden = true
 	return cmd
 }
 
@@ -58,9 +60,9 @@ func showHistory(w io.Writer, all []client.ContainerVersion) error {
 		if v.Restores != nil {
 			changed = append([]string{fmt.Sprint("rollback to ", *v.Restores)}, changed...)
 		}
-		rows = append(rows, []string{strconv.FormatUint(v.Version, 10), v.Date.String(), orDash(orEmpty(v.User)),
+		rows = append(rows, []string{strconv.FormatUint(v.Version, 10), clock(v.Date.Time), orDash(orEmpty(v.User)),
 			orDash(strings.Join(changed, ", ")),
 			markPushed(orDash(human.ID(orEmpty(cmp.Or(v.ImageDigest, v.ImageID)))), v.ImagePushed)})
 	}
-	return table(w, "VERSION | DATE | USER | CHANGED | IMAGE", rows)
+	return table(w, "REVISION | DATE | USER | CHANGED | IMAGE", rows)
 }

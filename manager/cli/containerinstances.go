@@ -11,10 +11,10 @@ import (
 
 func newContainerInstances() *cobra.Command {
 	return overREST(&cobra.Command{
-		Use: "instances CONTAINER", Short: "List the instances of a container",
-		Long: "Lists a container's replicas, per-user instances or pooled instances. You can use an instance's UUID " +
-			"in place of the container with \"logs\", \"restart\" and \"rm\".",
-		Example: "  kiosc container instances Mice/Notebook",
+		Use: "instances APP", Short: "List the instances of an app",
+		Long: "Lists an app's replicas, per-user instances or pooled instances. You can use an instance's UUID " +
+			"in place of APP with \"logs\", \"restart\" and \"rm\".",
+		Example: "  kiosc app instances Mice/Notebook",
 		Args:    cobra.ExactArgs(1),
 	}, func(cmd *cobra.Command, c *connection, args []string) error {
 		ids, err := c.findContainers(cmd.Context(), args[0])

@@ -69,7 +69,7 @@ func (c *connection) findContainers(ctx context.Context, names ...string) (ids [
 				return nil, err
 			}
 		}
-		found, err := find("container", name, all)
+		found, err := find("app", name, all)
 		if err != nil {
 			return nil, err
 		}
@@ -88,7 +88,7 @@ func statusText(status string, r client.Readiness) string {
 	case r.HostUnreachable:
 		return "host unreachable"
 	case (status == "running" || status == "running (suspended)") && orEmpty(r.Outcome) == client.OutcomeFailed:
-		return "running (rollout failed)"
+		return "running (deployment failed)"
 	case isStarting(status, r) && r.PortProblem != nil:
 		return "starting (check the port)"
 	case isStarting(status, r):
@@ -97,7 +97,7 @@ func statusText(status string, r client.Readiness) string {
 	return status
 }
 
-const containerHead = "CONTAINER | UUID | STATUS | NODE | IMAGE"
+const containerHead = "APP | UUID | STATUS | NODE | IMAGE"
 
 func containerRows(all []*container) (rows [][]string) {
 	for _, c := range all {
@@ -110,10 +110,10 @@ func containerRows(all []*container) (rows [][]string) {
 func newContainerList() *cobra.Command {
 	var labels []string
 	cmd := overREST(&cobra.Command{
-		Use: "ls [PROJECT]", Short: "List containers",
-		Long: "Lists the containers of a project, a category, or all projects.",
-		Example: "  kiosc container ls\n  kiosc container ls Mice --label team=genomics\n  kiosc container stop " +
-			"$(kiosc container ls Mice --quiet)",
+		Use: "ls [PROJECT]", Short: "List apps",
+		Long: "Lists the apps of a project, a category, or all projects.",
+		Example: "  kiosc app ls\n  kiosc app ls Mice --label team=genomics\n  kiosc app stop " +
+			"$(kiosc app ls Mice --quiet)",
 		Args: cobra.MaximumNArgs(1),
 	}, func(cmd *cobra.Command, c *connection, args []string) error {
 		all, err := c.listContainers(cmd.Context())

@@ -3,6 +3,7 @@ package cli
 import (
 	"fmt"
 	"io"
+	"strings"
 
 	"github.com/spf13/cobra"
 
@@ -17,12 +18,12 @@ func newContainerLogs() *cobra.Command {
 	var last int
 	var source, level, text string
 	cmd := overREST(&cobra.Command{
-		Use: "logs CONTAINER", Short: "Print a container's logs",
-		Long: "Prints a container's logs. With --follow, it starts with up to 10,000 recent lines and keeps " +
-			"streaming across restarts and moves, until the container is deleted or you press Ctrl-C. With --json, " +
+		Use: "logs APP", Short: "Print an app's logs",
+		Long: "Prints an app's logs. With --follow, it starts with up to 10,000 recent lines and keeps " +
+			"streaming across restarts and moves, until the app is deleted or you press Ctrl-C. With --json, " +
 			"each line is a JSON object.",
-		Example: "  kiosc container logs Mice/App\n  kiosc container logs Mice/App --follow --tail 20\n" +
-			"  kiosc container logs Mice/App --source docker,task --level warning",
+		Example: "  kiosc app logs Mice/App\n  kiosc app logs Mice/App --follow --tail 20\n" +
+			"  kiosc app logs Mice/App --source docker,task --level warning",
 		Args: cobra.ExactArgs(1),
 	}, func(cmd *cobra.Command, c *connection, args []string) error {
 		ids, err := c.findContainers(cmd.Context(), args...)
@@ -43,6 +44,14 @@ func newContainerLogs() *cobra.Command {
 	flags.StringVar(&text, "text", "", "show only lines that contain this text")
 	cmd.MarkFlagsMutuallyExclusive("json", "follow")
 	cmd.MarkFlagsMutuallyExclusive("json", "tail")
+	return cmd
+}
+
+// newLogs is "kiosc app logs" at the top level.
+func newLogs() *cobra.Command {
+	cmd := newContainerLogs()
+	cmd.Long += "\n\nThis is a shortcut for \"kiosc app logs\"."
+	cmd.Example = strings.ReplaceAll(cmd.Example, "kiosc app logs", "kiosc logs")
 	return cmd
 }
 
@@ -79,7 +88,7 @@ func (c *connection) printLog(cmd *cobra.Command, id string, filter client.LogFi
 		case cmd.Context().Err() != nil:
 			return nil // as people end it
 		case client.IsNotFound(err):
-			fmt.Fprintln(cmd.ErrOrStderr(), "The container was deleted.")
+			fmt.Fprintln(cmd.ErrOrStderr(), "The app was deleted.")
 			return nil
 		case err != nil && !client.IsTemporary(err):
 			return err

@@ -10,11 +10,11 @@ import (
 
 func newContainerMove() *cobra.Command {
 	return overREST(&cobra.Command{
-		Use: "move CONTAINER PROJECT", Short: "Move a stopped container to another project",
-		Long: "Moves a container with its URL, settings, revisions and log. Its share links are revoked. Volumes, small\n" +
+		Use: "move APP PROJECT", Short: "Move a stopped app to another project",
+		Long: "Moves an app with its URL, settings, revisions and log. Its share links are revoked. Volumes, small\n" +
 			"files and registry credentials stay in the current project. To take a volume's files along, use\n" +
 			"\"kiosc volume export\" and \"kiosc volume import\".",
-		Example: "  kiosc container move Mice/App Rats",
+		Example: "  kiosc app move Mice/App Rats",
 		Args:    cobra.ExactArgs(2),
 	}, func(cmd *cobra.Command, c *connection, args []string) error {
 		ids, err := c.findContainers(cmd.Context(), args[0])
@@ -27,7 +27,7 @@ func newContainerMove() *cobra.Command {
 		}
 		moved, err := c.MoveContainer(cmd.Context(), ids[0], client.MoveContainerInput{Project: target.UUID})
 		if err == nil && len(moved.Volumes) > 0 {
-			fmt.Fprintln(cmd.ErrOrStderr(), "Warning: the files in the container's volumes stay in the former project.")
+			fmt.Fprintln(cmd.ErrOrStderr(), "Warning: the files in the app's volumes stay in the former project.")
 		}
 		return output(cmd, c, showContainer)(moved, err)
 	})

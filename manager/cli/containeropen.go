@@ -18,10 +18,10 @@ func newContainerOpen() *cobra.Command {
 	in := client.OpenInput{Parameters: make(map[string]string)}
 	wait := new(waiting)
 	cmd := overREST(&cobra.Command{
-		Use: "open CONTAINER [NAME=VALUE...]", Short: "Open an app, optionally with parameters",
+		Use: "open APP [NAME=VALUE...]", Short: "Open an app, optionally with parameters",
 		Long: "Assigns you an instance with these parameter values, starts it if necessary, and prints its status " +
-			"and URL path. If the app is at capacity, --wait keeps your place in the queue.",
-		Example: "  kiosc container open Mice/Atlas dataset=GSE123 --wait",
+			"and URL. If the app is at capacity, --wait keeps your place in the queue.",
+		Example: "  kiosc app open Mice/Atlas dataset=GSE123 --wait",
 		Args:    cobra.MinimumNArgs(1),
 	}, func(cmd *cobra.Command, c *connection, args []string) error {
 		for _, arg := range args[1:] {
@@ -45,7 +45,8 @@ func newContainerOpen() *cobra.Command {
 			err = errors.New("no instance is available yet; use --wait to stay in the queue")
 		}
 		return output(cmd, c, func(w io.Writer, s client.Seat) error {
-			return table(w, "STATUS | PATH", [][]string{{s.Status, s.Path}})
+			url := cmp.Or(s.URL, s.Path) // an older manager sends only the path
+			return table(w, "STATUS | URL", [][]string{{s.Status, url}})
 		})(seat, err)
 	})
 	cmd.Flags().BoolVar(&in.Replace, "replace", false, "leave or restart your instance if its parameters differ")

@@ -13,10 +13,10 @@ import (
 
 func newContainerPackages() *cobra.Command {
 	return overREST(&cobra.Command{
-		Use: "packages CONTAINER [REVISION]", Short: "List the installed packages of a deployed app",
+		Use: "packages APP [REVISION]", Short: "List the installed packages of a deployed app",
 		Long: "Lists the exact packages of a revision, by default the current one. For a published version, specify " +
 			"its UUID.",
-		Example: "  kiosc container packages Mice/App\n  kiosc container packages Mice/App 3 --json",
+		Example: "  kiosc app packages Mice/App\n  kiosc app packages Mice/App 3 --json",
 		Args:    cobra.RangeArgs(1, 2),
 	}, func(cmd *cobra.Command, c *connection, args []string) error {
 		revision, err := revisionArgument(args)

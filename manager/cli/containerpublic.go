@@ -14,12 +14,12 @@ func newMakePublic() *cobra.Command {
 	var visitors int
 	var terms string
 	cmd := overREST(&cobra.Command{
-		Use: "make-public CONTAINER [NAME]", Short: "Let anyone open a published version",
+		Use: "make-public APP [NAME]", Short: "Let anyone open a published version",
 		Long: "Lets anyone open the version's permanent URL without an account, and use everything that the app " +
 			"exposes. Only the project's owner can do this, and only if the site allows public versions. Run it " +
 			"again to change the limits, which disconnects the current visitors. Specify the app and the version's " +
 			"name, or only the version's UUID.",
-		Example: "  kiosc container make-public Mice/App v1 --visitors 30 --terms \"Cite our paper.\"",
+		Example: "  kiosc app make-public Mice/App v1 --visitors 30 --terms \"Cite our paper.\"",
 		Args:    cobra.RangeArgs(1, 2),
 	}, func(cmd *cobra.Command, c *connection, args []string) error {
 		v, err := c.findVersion(cmd.Context(), args[0], strings.Join(args[1:], ""))
@@ -51,9 +51,9 @@ func newMakePublic() *cobra.Command {
 
 func newMakePrivate() *cobra.Command {
 	return overREST(&cobra.Command{
-		Use: "make-private CONTAINER [NAME]", Short: "End public access to a published version",
+		Use: "make-private APP [NAME]", Short: "End public access to a published version",
 		Long:    "Disconnects the version's public visitors. Members and share links keep their access.",
-		Example: "  kiosc container make-private Mice/App v1",
+		Example: "  kiosc app make-private Mice/App v1",
 		Args:    cobra.RangeArgs(1, 2),
 	}, func(cmd *cobra.Command, c *connection, args []string) error {
 		v, err := c.findVersion(cmd.Context(), args[0], strings.Join(args[1:], ""))

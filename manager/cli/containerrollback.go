@@ -18,18 +18,18 @@ func newContainerRollback() *cobra.Command {
 	var secretsFile string
 	wait := new(waiting)
 	cmd := overREST(&cobra.Command{
-		Use: "rollback CONTAINER [REVISION]", Short: "Restore the code, settings and image of an earlier revision",
-		Long: "Restores a revision, by default the previous one, and shows the container. A running or failed\n" +
+		Use: "rollback APP [REVISION]", Short: "Restore the code, settings and image of an earlier revision",
+		Long: "Restores a revision, by default the previous one, and shows the app. A running or failed\n" +
 			"app restarts if necessary. With --wait, the command fails if that restart fails.\n" +
-			"The image stays pinned until \"kiosc container update-image\". Volumes and secret values are not\n" +
+			"The image stays pinned until \"kiosc app update-image\". Volumes and secret values are not\n" +
 			"rolled back, and secrets that the revision does not use are deleted.",
-		Example: "  kiosc container rollback Mice/App --wait\n" +
-			"  kiosc container rollback Mice/App 3 --secrets-from secrets.json",
+		Example: "  kiosc app rollback Mice/App --wait\n" +
+			"  kiosc app rollback Mice/App 3 --secrets-from secrets.json",
 		Args: cobra.RangeArgs(1, 2),
 	}, func(cmd *cobra.Command, c *connection, args []string) (err error) {
 		if len(args) == 2 {
 			if in.Revision, err = strconv.ParseUint(args[1], 10, 63); err != nil || in.Revision == 0 {
-				return wrongUsage(fmt.Sprintf("%q is not a revision number; see \"kiosc container history\"", args[1]))
+				return wrongUsage(fmt.Sprintf("%q is not a revision number; see \"kiosc app history\"", args[1]))
 			}
 		}
 		if in.Secrets, err = readSecrets(cmd, secretsFile); err != nil {
@@ -39,7 +39,7 @@ func newContainerRollback() *cobra.Command {
 	})
 	cmd.Flags().StringVar(&secretsFile, "secrets-from", "",
 		"read secret values from a JSON object in this `file`, or - for standard input")
-	cmd.Flags().Uint64Var(&in.CurrentRevision, "current-revision", 0, "fail unless the container is at this revision")
+	cmd.Flags().Uint64Var(&in.CurrentRevision, "current-revision", 0, "fail unless the app is at this revision")
 	wait.add(cmd)
 	return cmd
 }

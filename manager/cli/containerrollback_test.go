@@ -35,7 +35,7 @@ func TestContainerRollback_WaitsForTheRestart(t *testing.T) {
 	}
 	require.Equal(t, 1, rollback(func() { s.ReportKept(id, "the image is gone") }))
 	require.Contains(t, stderr,
-		"the settings were saved, but the rollout did not succeed: the action failed: the image is gone")
+		"the settings were saved, but the deployment did not succeed: the action failed: the image is gone")
 	require.Equal(t, 1, rollback(func() { s.Report(id, state.Failed) }))
 	require.Zero(t, rollback(func() { s.ReportImage(id, managertest.OldDigest) }))
 	var c client.Container

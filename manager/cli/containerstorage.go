@@ -40,7 +40,7 @@ func volumeOffer(c client.Container) string {
 		s.Volumes = append(s.Volumes, spec.VolumeMount{Name: name, Path: c.Volumes[name]})
 	}
 	s.AddVolumes(c.UUID, c.MissingVolumes)
-	words := []string{"kiosc", "container", "update", c.UUID}
+	words := []string{"kiosc", "app", "update", c.UUID}
 	for _, v := range s.Volumes {
 		words = append(words, "--volumes", v.Name+":"+v.Path)
 	}

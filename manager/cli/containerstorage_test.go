@@ -38,7 +38,7 @@ func TestVolumeOffer_IsACommandThatKeepsOtherVolumes(t *testing.T) {
 	id := s.Running("App")
 	s.Edit(id, func(s *spec.Spec) { s.Volumes = []spec.VolumeMount{{Name: "srv", Path: "/srv"}} })
 	s.ReportImageVolumes(id, "/my data", "/srv")
-	offer := "container update " + id + " --volumes srv:/srv --volumes 'my-" + id[:8] + ":/my data'"
+	offer := "app update " + id + " --volumes srv:/srv --volumes 'my-" + id[:8] + ":/my data'"
 	stdout, _, _ := s.run("container", "show", id)
 	require.Contains(t, stdout, "kiosc "+offer)
 	_, stderr, _ := s.run("container", "stop", id)

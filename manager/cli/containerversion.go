@@ -21,16 +21,16 @@ func newContainerPublish() *cobra.Command {
 	var in client.PublishInput
 	var dryRun bool
 	cmd := overREST(&cobra.Command{
-		Use: "publish CONTAINER NAME", Short: "Publish a revision as a version at a permanent URL",
+		Use: "publish APP NAME", Short: "Publish a revision as a version at a permanent URL",
 		Long: "Freezes a revision with its image, code, small files and shared volumes, and prints the version's URL " +
 			"as the last line. The version starts on demand, and later changes to the app do not affect it. The " +
 			"revision must have run successfully. Copying can take minutes; Ctrl-C cancels it, and nothing is " +
 			"published. If the connection is lost, publishing continues.",
-		Example: "  kiosc container publish Mice/App v1 --dry-run\n  kiosc container publish Mice/App v1 --revision 3",
+		Example: "  kiosc app publish Mice/App v1 --dry-run\n  kiosc app publish Mice/App v1 --revision 3",
 		Args:    cobra.ExactArgs(2),
 	}, func(cmd *cobra.Command, c *connection, args []string) error {
 		if cmd.Flags().Changed("revision") && in.Revision == 0 {
-			return wrongUsage("0 is not a revision number; see \"kiosc container history\"")
+			return wrongUsage("0 is not a revision number; see \"kiosc app history\"")
 		}
 		ids, err := c.findContainers(cmd.Context(), args[0])
 		if err != nil {
@@ -80,7 +80,7 @@ func (c *connection) publish(cmd *cobra.Command, app string, in client.PublishIn
 		err = fmt.Errorf("%w; publishing may continue, and \"kiosc operation wait %s\" shows the outcome", err,
 			operation)
 	case errors.Is(err, errEnded):
-		err = fmt.Errorf("%w; \"kiosc container versions\" shows whether the version was published", err)
+		err = fmt.Errorf("%w; \"kiosc app versions\" shows whether the version was published", err)
 	}
 	return v, err
 }
@@ -105,17 +105,17 @@ func publishProgress(w io.Writer) func(client.PublishEvent) {
 func newContainerVersions() *cobra.Command {
 	var projectName string
 	cmd := overREST(&cobra.Command{
-		Use: "versions [CONTAINER] [NAME]", Short: "List published versions, or show one",
-		Long: "Lists the versions of an app or of a project. With a name, it shows what that version has frozen. " +
-			"Commands such as \"kiosc container logs\" and \"kiosc link create\" accept the UUID in a version's URL.",
-		Example: "  kiosc container versions Mice/App\n  kiosc container versions Mice/App v1\n" +
-			"  kiosc container versions --project Mice",
+		Use: "versions [APP] [NAME]", Short: "List published versions, or show one",
+		Long: "Lists the published versions of an app or of a project. With a name, it shows what that version has " +
+			"frozen. Commands such as \"kiosc app logs\" and \"kiosc link create\" accept the UUID in a version's URL.",
+		Example: "  kiosc app versions Mice/App\n  kiosc app versions Mice/App v1\n" +
+			"  kiosc app versions --project Mice",
 		Args: cobra.MaximumNArgs(2),
 	}, func(cmd *cobra.Command, c *connection, args []string) error {
 		ctx := cmd.Context()
 		switch {
 		case (len(args) == 0) == (projectName == ""):
-			return wrongUsage("specify either a container or --project")
+			return wrongUsage("specify either an app or --project")
 		case len(args) == 2:
 			return output(cmd, c, showVersion)(c.findVersion(ctx, args[0], args[1]))
 		case len(args) == 1:
@@ -131,7 +131,7 @@ func newContainerVersions() *cobra.Command {
 		}
 		return output(cmd, c, showVersions)(c.ProjectVersions(ctx, p.UUID))
 	})
-	cmd.Flags().StringVar(&projectName, "project", "", "list the versions of all apps in this `project`")
+	cmd.Flags().StringVar(&projectName, "project", "", "list the published versions of all apps in this `project`")
 	return cmd
 }
 
@@ -139,10 +139,10 @@ func newContainerWithdraw() *cobra.Command {
 	var in client.WithdrawInput
 	var force bool
 	cmd := overREST(&cobra.Command{
-		Use: "withdraw CONTAINER [NAME]", Short: "Withdraw a published version permanently",
-		Long: "Removes a version with its files and links. Its URL then shows that it was withdrawn, and its name " +
-			"cannot be used again. Specify the app and the version's name, or only the version's UUID.",
-		Example: "  kiosc container withdraw Mice/App v1 --reason \"Replaced by v2.\" --force",
+		Use: "withdraw APP [NAME]", Short: "Withdraw a published version permanently",
+		Long: "Removes a published version with its files and links. Its URL then shows that it was withdrawn, and " +
+			"its name cannot be used again. Specify the app and the version's name, or only the version's UUID.",
+		Example: "  kiosc app withdraw Mice/App v1 --reason \"Replaced by v2.\" --force",
 		Args:    cobra.RangeArgs(1, 2),
 	}, func(cmd *cobra.Command, c *connection, args []string) error {
 		v, err := c.findVersion(cmd.Context(), args[0], strings.Join(args[1:], ""))
@@ -165,7 +165,7 @@ func (c *connection) findVersion(ctx context.Context, app, name string) (v clien
 	if name == "" {
 		id, err := uuid.Parse(app)
 		if err != nil {
-			return v, wrongUsage("specify a container and a version name, or the UUID of a version")
+			return v, wrongUsage("specify an app and a version name, or the UUID of a published version")
 		}
 		return c.PublishedVersion(ctx, id.String())
 	}
@@ -179,7 +179,7 @@ func (c *connection) findVersion(ctx context.Context, app, name string) (v clien
 	}
 	at := slices.IndexFunc(all, func(v client.PublishedVersion) bool { return strings.EqualFold(v.Name, name) })
 	if at < 0 {
-		return v, fmt.Errorf("version %q not found; see \"kiosc container versions\"", name)
+		return v, fmt.Errorf("published version %q not found; see \"kiosc app versions\"", name)
 	}
 	return c.PublishedVersion(ctx, all[at].UUID)
 }

@@ -109,7 +109,7 @@ func TestContainerPublish_InterruptReportsTheOutcome(t *testing.T) {
 	}{
 		"too late":        {"o1", `{"version":{"name":"v1"}}`, "too late to cancel. The version has been published", 0},
 		"connection lost": {"o1", "", `"kiosc operation wait o1" shows the outcome`, 1},
-		"earlier manager": {"", "", `interrupted; "kiosc container versions" shows`, 1},
+		"earlier manager": {"", "", `interrupted; "kiosc app versions" shows`, 1},
 	} {
 		t.Run(name, func(t *testing.T) {
 			f, app, asked := newFake(t), uuid.NewString(), make(chan struct{}, 1)

@@ -59,7 +59,7 @@ func showDataMounts(w io.Writer, all []client.DataMount) error {
 		rows = append(rows, []string{m.Name, m.Source, access(m.Writable), orDash(strings.Join(m.Nodes, ",")), projects,
 			fmt.Sprint(len(m.Containers))})
 	}
-	return table(w, "NAME | SOURCE | ACCESS | DOCKER HOSTS | PROJECTS | CONTAINERS", rows)
+	return table(w, "NAME | SOURCE | ACCESS | DOCKER HOSTS | PROJECTS | APPS", rows)
 }
 
 func showDataMount(w io.Writer, m client.DataMount) error {
@@ -81,7 +81,7 @@ func newDataMountSet() *cobra.Command {
 		in.Source = args[1]
 		return output(cmd, c, showDataMount)(c.SetDataMount(cmd.Context(), args[0], in))
 	})
-	cmd.Flags().StringVar(&in.Description, "description", "", "description shown to users who create containers")
+	cmd.Flags().StringVar(&in.Description, "description", "", "description shown to users who create apps")
 	cmd.Flags().BoolVar(&in.Writable, "writable", false, "allow apps to write to the data")
 	cmd.Flags().StringArrayVar(&in.Hosts, "host", nil, "Docker host that has the data, by name or placement "+
 		"constraint (repeatable; default all hosts)")
@@ -92,7 +92,7 @@ func newDataMountSet() *cobra.Command {
 func newDataMountGive() *cobra.Command {
 	return dataMountGift(&cobra.Command{
 		Use: "give NAME [PROJECT]", Short: "Grant a project access to a data mount",
-		Long:    "Lets a project's containers use a data mount. With --all, every project can use it.",
+		Long:    "Lets a project's apps use a data mount. With --all, every project can use it.",
 		Example: "  kiosc data-mount give genomes Mice\n  kiosc data-mount give genomes --all",
 	}, false)
 }
@@ -102,7 +102,7 @@ func newDataMountTake() *cobra.Command {
 		Use: "take NAME [PROJECT]", Short: "Revoke a project's access to a data mount",
 		Long: "Revokes a project's access to a data mount. --all revokes site-wide access, but keeps grants to " +
 			"individual projects.\n\n" +
-			"The command fails if affected containers use the mount. With --force, running containers keep the data " +
+			"The command fails if affected apps use the mount. With --force, running apps keep the data " +
 			"until they stop, and can't be started again.",
 		Example: "  kiosc data-mount take genomes Mice --force",
 	}, true)
@@ -136,14 +136,14 @@ func dataMountGift(cmd *cobra.Command, revoke bool) *cobra.Command {
 	return cmd
 }
 
-const forceHelp = "proceed even if containers use the mount; they can't be started afterward"
+const forceHelp = "proceed even if apps use the mount; they can't be started afterward"
 
 func newDataMountRm() *cobra.Command {
 	var force bool
 	cmd := overREST(&cobra.Command{
 		Use: "rm NAME", Short: "Remove a data mount",
-		Long: "Removes a data mount without deleting its data. The command fails if containers use the mount. With " +
-			"--force, running containers keep the data until they stop, and can't be started again.",
+		Long: "Removes a data mount without deleting its data. The command fails if apps use the mount. With " +
+			"--force, running apps keep the data until they stop, and can't be started again.",
 		Args: cobra.ExactArgs(1),
 	}, func(cmd *cobra.Command, c *connection, args []string) error {
 		return c.DeleteDataMount(cmd.Context(), args[0], force)

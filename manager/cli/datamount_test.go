@@ -9,7 +9,7 @@ import (
 func TestDataMountsOnTheCommandLine(t *testing.T) {
 	s := newSite(t)
 	s.as("root")
-	require.Regexp(t, `^NAME +SOURCE +ACCESS +DOCKER HOSTS +PROJECTS +CONTAINERS\n`+
+	require.Regexp(t, `^NAME +SOURCE +ACCESS +DOCKER HOSTS +PROJECTS +APPS\n`+
 		`genomes +/srv/genomes +read only +docker-1 +0 +0\n$`, s.ok("data-mount", "set", "genomes", "/srv/genomes/"))
 	require.Regexp(t, `scans +nfs:/scans +read and write +- +0 +0\n$`, s.ok("data-mount", "set", "scans", "nfs:/scans",
 		"--writable", "--host", "host-9", "--host", "node.labels.rack == 1", "--options", "vers=4.2"))

@@ -47,7 +47,7 @@ func newDebugBundle() *cobra.Command {
 	var cpu int
 	cmd := &cobra.Command{
 		Use: "bundle FILE", Short: "Create a support bundle",
-		Long: "Writes a tar.gz file with the cluster status, settings, periodic tasks and runtime profiles of the " +
+		Long: "Writes a tar.gz file with the cluster status, settings, periodic tasks and Go profiles of the " +
 			"manager. Run it on the manager's machine.\n\n" +
 			"The bundle contains node names and addresses, but no secrets, logs or project data, so attach the " +
 			"manager's log separately. Parts that can't be collected are listed in errors.txt. Only you can read the " +

@@ -44,9 +44,11 @@ func newDeploy() *cobra.Command {
 	wait := new(waiting)
 	cmd := overREST(&cobra.Command{
 		Use: "deploy DIR", Short: "Deploy a folder as an app and print its URL",
-		Long: "Uploads the changed files of a folder, a zip file or a single file, creates or updates the container " +
-			"with that title, and waits until the app responds. The URL is the last line of standard output. If the " +
-			"app fails, the previous revision keeps serving and the command exits with 1.\n\n" +
+		Long: "Uploads the changed files of a folder, a zip file or a single file, creates or updates the app " +
+			"with that title, and waits until the app responds. If the app fails, the previous revision keeps " +
+			"serving and the command exits with 1.\n\n" +
+			"The short URL, for sharing, goes to standard error. The direct URL, for scripts, is the last line of " +
+			"standard output.\n\n" +
 			"The title defaults to the one in kiosc.yaml, then to the folder's name. Flags override kiosc.yaml, and " +
 			"other settings keep their values. See docs/deploying.md.",
 		Example: "  kiosc deploy my-app --project Mice\n" +
@@ -56,7 +58,7 @@ func newDeploy() *cobra.Command {
 	}, func(cmd *cobra.Command, c *connection, args []string) (err error) {
 		d.connection, d.log = c, cmd.ErrOrStderr()
 		if cmd.Flags().Changed("bundle") {
-			return wrongUsage("each deployment sets the bundle; remove --bundle")
+			return wrongUsage("each deployment sets the code; remove --bundle")
 		}
 		if err := fields.apply(cmd, &d.in.Settings, nil); err != nil {
 			return err
@@ -77,7 +79,8 @@ func newDeploy() *cobra.Command {
 	})
 	flags := cmd.Flags()
 	flags.StringVarP(&project, "project", "p", "", "project of the app (required)")
-	flags.StringVar(&d.in.Runtime, "runtime", "", "runtime instead of the detected or current one, such as shiny")
+	flags.StringVar(&d.in.Runtime, "runtime", "",
+		"template that runs the code, such as shiny, instead of the detected or current one")
 	flags.BoolVar(&d.in.DryRun, "dry-run", false,
 		"show the plan and the changed files and settings, and upload nothing")
 	flags.BoolVar(&d.in.UpdatePackages, "update-packages", false,
@@ -151,7 +154,12 @@ func (d *deployment) run(cmd *cobra.Command, wait *waiting) error {
 		}
 		d.reportPackages(ctx, &done)
 	}
-	return d.print(cmd, raw, &done, plan, func(w io.Writer) { fmt.Fprintln(w, orEmpty(done.URL)) })
+	return d.print(cmd, raw, &done, plan, func(w io.Writer) {
+		if done.ShortURL != nil { // an older manager has none
+			fmt.Fprintln(d.log, "Open and share the app at", plain(*done.ShortURL))
+		}
+		fmt.Fprintln(w, orEmpty(done.URL)) // scripts append paths to it, and take the UUID from it
+	})
 }
 
 // reportPackages adds the build's warnings. The app is running, so a list that is unavailable is no failure.
@@ -163,7 +171,7 @@ func (d *deployment) reportPackages(ctx context.Context, done *client.Deployment
 	if err != nil {
 		d.warn("the package list could not be read: " + err.Error())
 	} else if list.Recorded {
-		fmt.Fprintf(d.log, "It has %s; see \"kiosc container packages %s\".\n", environmentInBrief(list),
+		fmt.Fprintf(d.log, "It has %s; see \"kiosc app packages %s\".\n", environmentInBrief(list),
 			*done.Container)
 	}
 	for _, warning := range list.Warnings {

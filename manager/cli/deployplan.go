@@ -127,7 +127,7 @@ func printPlan(w io.Writer, d client.Deployment) {
 		lines = append(lines, fmt.Sprintf("  %-12s %s", label+":", plain(value)))
 	}
 	if d.Runtime != nil && d.RuntimeSource != nil {
-		add("Runtime", *d.Runtime, summary.Choice(*d.RuntimeSource).Text())
+		add("Template", *d.Runtime, summary.Choice(*d.RuntimeSource).Text())
 	}
 	if d.MainFile != nil {
 		add("Main file", *d.MainFile, summary.Choice(orEmpty(d.MainFileSource)).Text())

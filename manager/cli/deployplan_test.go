@@ -61,7 +61,7 @@ func TestDeployPlan_DryRunEqualsTheDeployment(t *testing.T) {
 	})
 	stdout, stderr, code := s.deploy(nil, dir, builtEnvironment, "--dry-run")
 	require.Zero(t, code, stderr)
-	require.Contains(t, stdout, "  Runtime:     streamlit (detected)\n  Main file:   app.py (detected)\n"+
+	require.Contains(t, stdout, "  Template:    streamlit (detected)\n  Main file:   app.py (detected)\n"+
 		"  Interpreter: Python 3.11 (from .python-version)\n"+
 		"  Packages from requirements.txt:\n    pandas >=2, privatelib 1.2\n"+
 		"  Packages needed by the runtime:\n    streamlit\n")
@@ -147,7 +147,7 @@ func TestDeployChoice_AsksOnlyInATerminal(t *testing.T) {
 	const question = "Enter the number"
 	screen, code := s.inTerminal("7\ndash\n2\n", args...)
 	require.Zero(t, code, screen)
-	require.Regexp(t, `(?s)1\) app.R \(shiny\).*2\) app.py \(dash\).*Runtime: +dash \(your choice\)`, screen)
+	require.Regexp(t, `(?s)1\) app.R \(shiny\).*2\) app.py \(dash\).*Template: +dash \(your choice\)`, screen)
 	require.Equal(t, 3, strings.Count(screen, question))
 
 	for _, declined := range []string{"\n", "\x04"} {

@@ -83,7 +83,7 @@ func settingLines(d client.Deployment, index bundle.Index) (lines []string) {
 		}
 	}
 	if len(launcher) > 0 {
-		lines = append(lines, "Set by the runtime: "+strings.Join(launcher, ", "))
+		lines = append(lines, "Set by the template: "+strings.Join(launcher, ", "))
 	}
 	return lines
 }
@@ -97,7 +97,7 @@ func runtimeNote(d client.Deployment) string {
 	if d.Runtime == nil {
 		return ""
 	}
-	return " with the runtime " + plain(*d.Runtime)
+	return " with the template " + plain(*d.Runtime)
 }
 
 func sizeOf(files []client.BundleFile) (size int64) {

@@ -55,12 +55,12 @@ func (f *follower) await(ctx context.Context, done client.Deployment) error {
 		status := cmp.Or(now.Deployment, new(client.DeploymentStatus))
 		switch {
 		case client.IsNotFound(err) && time.Since(began) > replicationDelay:
-			return errors.New("the container was deleted during the deployment")
+			return errors.New("the app was deleted during the deployment")
 		case client.IsNotFound(err):
 		case err != nil:
 			return f.abandoned(id, err)
 		case status.Number > *done.Number:
-			return fmt.Errorf("a later deployment has replaced this one\n  See \"kiosc container history %s\"", id)
+			return fmt.Errorf("a later deployment has replaced this one\n  See \"kiosc app history %s\"", id)
 		case status.Number < *done.Number:
 		case status.Outcome == client.OutcomeSucceeded:
 			fmt.Fprintf(f.log, "Deployed revision %d in %s.\n", status.Revision, human.Took(time.Since(began)))
@@ -84,7 +84,7 @@ func (f *follower) abandoned(id string, cause error) error {
 		cause = fmt.Errorf("%w (%s)", cause, f.step)
 	}
 	return fmt.Errorf("%w\nThe deployment continues, and is undone if it fails. Repeat the command to wait for it, or "+
-		"see \"kiosc container show %s\"", cause, id)
+		"see \"kiosc app show %s\"", cause, id)
 }
 
 // logHead precedes the text of a log line: time, level, user, source and instance.
@@ -146,6 +146,6 @@ func deploymentFailure(id string, status *client.DeploymentStatus) error {
 	default:
 		text.WriteString("The app is not running.")
 	}
-	fmt.Fprintf(&text, " For the full log, run \"kiosc container logs %s\".", id)
+	fmt.Fprintf(&text, " For the full log, run \"kiosc app logs %s\".", id)
 	return errors.New(text.String())
 }

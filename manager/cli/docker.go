@@ -58,7 +58,7 @@ func showDocker(w io.Writer, all []client.DockerHost) error {
 		}
 		for _, l := range host.Layers {
 			rows = append(rows, []string{host.Name, "layer", l.Instance, sizeText(&l.Size), orDash(l.Owner),
-				"Files outside volumes of the container " + l.Project + " / " + l.Container + "."})
+				"Files outside volumes of the app " + l.Project + " / " + l.Container + "."})
 		}
 	}
 	return table(w, dockerHead, rows)
@@ -85,7 +85,7 @@ func newDockerPrune() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "prune NODE",
 		Short: "Remove unused images and volumes from a Docker host",
-		Long: "Lists the images that no Docker or Kiosc container uses, and the unused anonymous volumes. With " +
+		Long: "Lists the images that no app or Docker container uses, and the unused anonymous volumes. With " +
 			"--remove, it permanently removes up to " + fmt.Sprint(client.MaxPrune) + " of them per run. Named " +
 			"volumes may contain user data, so remove those individually in the administration pages.\n\n" +
 			"The exit code is 1 if an image or volume could not be removed.",

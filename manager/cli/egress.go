@@ -88,7 +88,7 @@ func showEgress(w io.Writer, e client.Egress) error {
 		rows = append(rows, []string{destination, b.Protocol, b.Title, clock(b.At), orDash(orEmpty(b.Rule))})
 	}
 	fmt.Fprintln(w)
-	return table(w, "BLOCKED | PROTOCOL | CONTAINER | LAST ATTEMPT | ENTRY TO ALLOW", rows)
+	return table(w, "BLOCKED | PROTOCOL | APP | LAST ATTEMPT | ENTRY TO ALLOW", rows)
 }
 
 func newSettingsNetwork() *cobra.Command {

@@ -5,6 +5,7 @@ var (
 	ShowCluster = showCluster
 	ShowDetails = showDetails
 	Ago         = ago
+	Greet       = greet
 )
 
 // ManagerConfig is what "kiosc manager" makes of its settings.

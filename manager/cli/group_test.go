@@ -47,5 +47,5 @@ func TestCommands_RejectUnknownArguments(t *testing.T) {
 func TestDockerPrune_HelpIsItsOwn(t *testing.T) {
 	stdout, _, _ := new(terminal).run("docker", "prune", "--help")
 	require.Contains(t, stdout, "The exit code is 1 if an image or volume could not be removed.")
-	require.NotContains(t, stdout, "each container")
+	require.NotContains(t, stdout, "each app")
 }

@@ -75,8 +75,8 @@ func printHelp(cmd *cobra.Command, _ []string) {
 	if cmd.HasAvailableSubCommands() {
 		fmt.Fprintf(w, "  %s [command]\n", cmd.CommandPath())
 	}
-	if len(cmd.Aliases) > 0 {
-		fmt.Fprintf(w, "\nAliases:\n  %s\n", cmd.NameAndAliases())
+	if aliases := aliasPaths(cmd); len(aliases) > 0 {
+		fmt.Fprintf(w, "\nAliases:\n  %s\n", strings.Join(aliases, ", "))
 	}
 	if cmd.HasExample() {
 		fmt.Fprintf(w, "\nExamples:\n%s\n", cmd.Example)
@@ -86,6 +86,20 @@ func printHelp(cmd *cobra.Command, _ []string) {
 	if cmd.HasAvailableSubCommands() {
 		fmt.Fprintf(w, "\nRun \"%s [command] --help\" for more information about a command.\n", cmd.CommandPath())
 	}
+}
+
+// aliasPaths returns the other ways to call a command: by its own aliases, and by those of its parents.
+func aliasPaths(cmd *cobra.Command) (paths []string) {
+	if !cmd.HasParent() {
+		return nil
+	}
+	for _, alias := range cmd.Aliases {
+		paths = append(paths, cmd.Parent().CommandPath()+" "+alias)
+	}
+	for _, parent := range aliasPaths(cmd.Parent()) {
+		paths = append(paths, parent+" "+cmd.Name())
+	}
+	return paths
 }
 
 func printCommands(w io.Writer, parent *cobra.Command) {

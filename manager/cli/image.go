@@ -18,8 +18,8 @@ func newImage() *cobra.Command {
 		Args:  cobra.ExactArgs(1),
 	}, removeAndListImages)
 	remove := overREST(&cobra.Command{
-		Use: "rm PROJECT NAME|ID…", Short: "Remove pushed images that no container uses",
-		Long:    "Removes a name with all its versions, or one version by its ID, and lists the remaining images.",
+		Use: "rm PROJECT NAME|ID…", Short: "Remove pushed images that no app uses",
+		Long:    "Removes a name with all its images, or one image by its ID, and lists the remaining images.",
 		Example: "  kiosc image rm Mice my-app:1.0",
 		Args:    cobra.MinimumNArgs(2),
 	}, removeAndListImages)

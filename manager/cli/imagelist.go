@@ -20,7 +20,7 @@ func newImageAllowListShow() *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "ls", Short: "List allowed image patterns",
 		Long: "Lists the patterns of allowed images. If there are none, all images are allowed. It also lists " +
-			"containers whose image is no longer allowed: they keep running, but can't be started again.",
+			"apps whose image is no longer allowed: they keep running, but can't be started again.",
 		Example: "  kiosc image-allow-list ls",
 		Args:    cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
@@ -72,12 +72,12 @@ func newImageAllowListSet() *cobra.Command {
 	var all, allowPushed bool
 	cmd := &cobra.Command{
 		Use: "set PATTERN... | --all", Short: "Replace the allowed image patterns",
-		Long: "Replaces the allow list. Each container's image must match one pattern. Running containers are not " +
+		Long: "Replaces the allow list. Each app's image must match one pattern. Running apps are not " +
 			"affected.\n\n" +
 			"* matches any characters except /, and ** matches any characters. A name without a registry refers to " +
 			"Docker Hub, and a pattern without a tag matches all tags.\n\n" +
-			"Whoever pushes an image or imports a version chooses the image's name, so the list rejects both unless " +
-			"you use --allow-pushed. Without patterns, that flag keeps the current ones.",
+			"Whoever pushes an image or imports a published version chooses the image's name, so the list rejects " +
+			"both unless you use --allow-pushed. Without patterns, that flag keeps the current ones.",
 		Example: "  kiosc image-allow-list set 'registry.example.org/**' 'rocker/*' 'nginx:1.*'\n  kiosc " +
 			"image-allow-list set --allow-pushed\n  kiosc image-allow-list set --all",
 		RunE: func(cmd *cobra.Command, patterns []string) error {

@@ -38,8 +38,8 @@ func newImagePush() *cobra.Command {
 		Use: "push PROJECT IMAGE|FILE.tar", Short: "Upload a locally built image to a project",
 		Long: "Uploads an image from the local Docker Engine, or a file from docker save, which may be compressed.\n" +
 			"The file - is standard input. Only layers that the project lacks are sent, so repeating an\n" +
-			"interrupted push resumes it. The project's containers then use the image by its name, on any\n" +
-			"Docker host. After another push, \"kiosc container update-image\" runs the new version.",
+			"interrupted push resumes it. The project's apps then use the image by its name, on any\n" +
+			"Docker host. After another push, \"kiosc app update-image\" runs the new image.",
 		Example: "  kiosc image push Mice my-app:1.0\n  kiosc image push Mice my-app.tar.gz --name my-app:1.0",
 		Args:    cobra.ExactArgs(2),
 	}, func(cmd *cobra.Command, c *connection, args []string) error {

@@ -21,7 +21,7 @@ func newImport() *cobra.Command {
 	var start, script bool
 	cmd := overREST(&cobra.Command{
 		Use: "import [FILE]", Short: "Import data from Kiosc 0.5 (Python)",
-		Long: "Imports users, projects, containers, small files and other data from a Kiosc 0.5 database export into " +
+		Long: "Imports users, projects, apps, small files and other data from a Kiosc 0.5 database export into " +
 			"a new cluster. It reports what was skipped or changed, and what you still need to do. Use - as FILE for " +
 			"standard input. See docs/migration.md.\n\n" +
 			"Run it on a manager's machine. It is safe to repeat, for example after an interruption: records that " +
@@ -62,7 +62,7 @@ func newImport() *cobra.Command {
 	cmd.Flags().BoolVar(&script, "script", false, "print the psql script that creates an export, and exit")
 	cmd.Flags().BoolVar(&o.DryRun, "dry-run", false, "report what would be imported without changing anything")
 	cmd.Flags().BoolVar(&start, "start", false, "start the apps that were running, ten at a time")
-	cmd.Flags().BoolVar(&o.WithoutLogs, "without-logs", false, "skip container logs")
+	cmd.Flags().BoolVar(&o.WithoutLogs, "without-logs", false, "skip app logs")
 	cmd.Flags().BoolVar(&o.DropIPLimits, "drop-ip-limits", false, "remove the IP address restrictions of all projects")
 	return cmd
 }
@@ -148,7 +148,7 @@ func printReport(w io.Writer, r client.ImportReport) error {
 }
 
 func printMoved(w io.Writer, containers []*client.ImportedContainer) {
-	head := "\nContainers:\n"
+	head := "\nApps:\n"
 	var old []string
 	for _, c := range containers {
 		what := "was " + c.Was

@@ -13,14 +13,14 @@ import (
 func newLink() *cobra.Command {
 	cmd := &cobra.Command{Use: "link", Short: "Manage share links for people without an account"}
 	list := linkCommand(&cobra.Command{
-		Use:   "ls CONTAINER",
+		Use:   "ls APP",
 		Short: "List an app's share links",
 		Args:  cobra.ExactArgs(1),
 	}, func(cmd *cobra.Command, c *connection, id string, _ []string) error {
 		return output(cmd, c, showLinks)(c.ShareLinks(cmd.Context(), id))
 	})
 	revoke := linkCommand(&cobra.Command{
-		Use: "revoke CONTAINER LABEL", Short: "Revoke a share link and disconnect its visitors",
+		Use: "revoke APP LABEL", Short: "Revoke a share link and disconnect its visitors",
 		Example: `  kiosc link revoke Mice/App "Reviewer 2"`,
 		Args:    cobra.ExactArgs(2),
 	}, func(cmd *cobra.Command, c *connection, id string, args []string) error {
@@ -39,7 +39,7 @@ func newLinkCreate() *cobra.Command {
 	var password, review bool
 	var terms string
 	cmd := linkCommand(&cobra.Command{
-		Use: "create CONTAINER LABEL", Short: "Create a share link",
+		Use: "create APP LABEL", Short: "Create a share link",
 		Long: "Creates a link that opens one app without an account. Use LABEL to note who it is for. The link is " +
 			"printed only once.\n\n" +
 			"With --review, Kiosc's pages don't identify the app's owner, and you see only the number of visits per " +
@@ -80,7 +80,7 @@ func newLinkCreate() *cobra.Command {
 // it. id is its UUID, args are the further arguments.
 func linkCommand(cmd *cobra.Command,
 	do func(cmd *cobra.Command, c *connection, id string, args []string) error) *cobra.Command {
-	version := cmd.Flags().String("version", "", "use the container's published version with this `name`")
+	version := cmd.Flags().String("version", "", "use the app's published version with this `name`")
 	return overREST(cmd, func(cmd *cobra.Command, c *connection, args []string) error {
 		if cmd.Flags().Changed("version") {
 			v, err := c.findVersion(cmd.Context(), args[0], *version)
@@ -116,5 +116,5 @@ func showLinks(w io.Writer, all []client.ShareLink) error {
 		}
 		rows = append(rows, []string{l.Label, visitors, used, l.Issuer, clock(l.DateExpire.Time)})
 	}
-	return table(w, "FOR | VISITORS | LAST USED | MADE BY | VALID UNTIL", rows)
+	return table(w, "FOR | VISITORS | LAST USED | CREATED BY | VALID UNTIL", rows)
 }

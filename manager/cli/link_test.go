@@ -20,7 +20,7 @@ func TestLinksOnTheCommandLine(t *testing.T) {
 	found, err := s.Service.Sharing.FindLink(secret, "192.0.2.1")
 	require.NoError(t, err)
 	require.True(t, found.Password)
-	require.Regexp(t, `^FOR +VISITORS +LAST USED +MADE BY +VALID UNTIL\nReviewer 2 +0/10 +never +owner +20`,
+	require.Regexp(t, `^FOR +VISITORS +LAST USED +CREATED BY +VALID UNTIL\nReviewer 2 +0/10 +never +owner +20`,
 		s.ok("link", "ls", "Mice/Notebook"))
 	require.Contains(t, s.refused(1, "link", "create", "Notebook", "Ana", "--days", "31"), "from 1 to 30")
 	require.Contains(t, s.refused(1, "link", "revoke", "Notebook", "Reviewer 1"), "no active link has the label")

@@ -13,7 +13,7 @@ import (
 func newLinkExtend() *cobra.Command {
 	var days int
 	cmd := linkCommand(&cobra.Command{
-		Use:   "extend CONTAINER LABEL",
+		Use:   "extend APP LABEL",
 		Short: "Extend a share or review link",
 		Long: "Sets a later expiry date for a link that is still valid. The link's URL does not change.\n" +
 			"The site's maximum (KIOSC_SHARE_LINK_DAYS) applies to each extension, counted from today.",

@@ -47,7 +47,7 @@ func (c *connection) printMembers(cmd *cobra.Command, p project) error {
 			rows = append(rows, []string{m.User.Username, orDash(m.User.Name), orDash(m.User.Email),
 				strings.TrimPrefix(m.Role, rolePrefix), memberNotes(m)})
 		}
-		return table(w, "USER | NAME | E-MAIL | ROLE | NOTES", rows)
+		return table(w, "USER | NAME | EMAIL | ROLE | NOTES", rows)
 	})(c.Members(cmd.Context(), p.UUID))
 }
 

@@ -109,7 +109,7 @@ func newDev() *cobra.Command {
 		Short: "Run a single-node site on the local Docker Engine",
 		Long: "Runs a manager and an agent in one process, using the local Docker Engine. On the first start, it " +
 			"creates the user admin and a \"Demo\" project, and prints the password.\n\n" +
-			"Ctrl-C stops Kiosc. Its containers keep running, and Kiosc finds them again on the next start.",
+			"Ctrl-C stops Kiosc. Its apps keep running, and Kiosc finds them again on the next start.",
 		Example: "  kiosc dev\n  kiosc dev --listen 127.0.0.1:9000 --data-dir /var/lib/kiosc\n  " +
 			"KIOSC_ADMIN_PASSWORD=secret-words kiosc dev",
 		Args: cobra.NoArgs,
@@ -201,13 +201,15 @@ func greet(w io.Writer, m *manager.Manager, dataDir string) {
 	switch {
 	case m.FirstPassword != "":
 		fmt.Fprintf(w, "  Password: %s   (shown only now)\n", m.FirstPassword)
+	case m.FirstStart:
+		fmt.Fprintf(w, "  Password: the value of KIOSC_ADMIN_PASSWORD\n")
 	default:
 		fmt.Fprintf(w, "  Password: unchanged\n")
 	}
 	if apps := m.AppURL(); apps != "" {
 		fmt.Fprintf(w, "  Apps:     %s   (browsers are redirected there)\n", apps)
 	}
-	fmt.Fprintf(w, "  Data:     %s\n  Press Ctrl-C to stop. Containers keep running.\n\n", dataDir)
+	fmt.Fprintf(w, "  Data:     %s\n  Press Ctrl-C to stop. Apps keep running.\n\n", dataDir)
 }
 
 func newManager() *cobra.Command {
@@ -216,7 +218,7 @@ func newManager() *cobra.Command {
 		Use:   "manager",
 		Short: "Run a manager",
 		Long: "Runs a manager, which stores the cluster state, serves the web UI, API and apps, and schedules " +
-			"containers. For high availability, run three or five.\n\n" +
+			"apps. For high availability, run three or five.\n\n" +
 			"On the first start, use --bootstrap to create a cluster, or --join and --token (from \"kiosc join-token " +
 			"manager\") to join one. A new manager becomes a voter once it has caught up.\n\n" +
 			"Secrets, LDAP and OpenID Connect are configured only with environment variables; see docs/settings.md.",

@@ -37,7 +37,7 @@ func newNode() *cobra.Command {
 	cmd := &cobra.Command{Use: "node", Short: "Manage nodes (managers and Docker hosts)"}
 	cmd.AddCommand(newNodeList(), newNodeInspect(), newNodeDrain(), newNodeLabel(), newNodeRemove(),
 		nodeCommand("activate NODE", "Return a drained Docker host to service",
-			"Allows containers to be scheduled on a drained Docker host again. Containers that moved away don't move "+
+			"Allows instances to be scheduled on a drained Docker host again. Instances that moved away don't move "+
 				"back.",
 			"  kiosc node activate host-2", (*connection).ActivateNode))
 	return cmd
@@ -51,8 +51,8 @@ func newNodeRemove() *cobra.Command {
 		Long: "Removes a node and revokes its certificate. It can rejoin only with an empty data directory.\n\n" +
 			"A manager can be removed only if enough of the others are reachable. If it is the leader, it transfers " +
 			"leadership first.\n\n" +
-			"Drain a Docker host before you remove it. If it still has running containers or volumes, the command " +
-			"requires --force. The containers then start elsewhere, with the recovery point of each volume, or an " +
+			"Drain a Docker host before you remove it. If it still has running instances or volumes, the command " +
+			"requires --force. The instances then start elsewhere, with the recovery point of each volume, or an " +
 			"empty volume if there is none. The volumes' data stays on the host, and their owners are " +
 			"notified.",
 		Example: "  kiosc node rm host-2\n  kiosc node rm m3",
@@ -80,7 +80,7 @@ func newNodeRemove() *cobra.Command {
 	}
 	admin.add(cmd)
 	addJSON(cmd, &admin.asJSON)
-	cmd.Flags().BoolVar(&force, "force", false, "remove a Docker host even if it has running containers or volumes")
+	cmd.Flags().BoolVar(&force, "force", false, "remove a Docker host even if it has running instances or volumes")
 	return cmd
 }
 
@@ -107,7 +107,7 @@ func showVolumes(w io.Writer, volumes []client.NodeVolume) error {
 			sizeOfLimit(v.Size, v.Limit), note})
 	}
 	fmt.Fprintln(w)
-	return table(w, "VOLUME | PROJECT | OWNER | CONTAINERS | SIZE | NOTE", rows)
+	return table(w, "VOLUME | PROJECT | OWNER | APPS | SIZE | NOTE", rows)
 }
 
 func showLayers(w io.Writer, layers []client.NodeLayer) error {
@@ -119,7 +119,7 @@ func showLayers(w io.Writer, layers []client.NodeLayer) error {
 		rows = append(rows, []string{l.Instance, l.Project, orDash(l.Owner), l.Container, sizeOfLimit(&l.Size, l.Limit)})
 	}
 	fmt.Fprintln(w)
-	return table(w, "WRITABLE LAYER | PROJECT | OWNER | CONTAINER | SIZE", rows)
+	return table(w, "WRITABLE LAYER | PROJECT | OWNER | APP | SIZE", rows)
 }
 
 func sizeOfLimit(size *int64, limit int64) string {
@@ -137,7 +137,7 @@ func newNodeList() *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "ls", Short: "List nodes",
 		Long: "Lists all nodes, managers first. DISK FREE refers to a manager's data directory or to Docker's data. " +
-			"CONTAINERS shows active/placed containers. Warnings go to standard error. For details, use \"kiosc node " +
+			"INSTANCES shows active/placed instances. Warnings go to standard error. For details, use \"kiosc node " +
 			"inspect\".",
 		Example: "  kiosc node ls\n  kiosc node ls --json",
 		Args:    cobra.NoArgs,
@@ -168,8 +168,8 @@ func newNodeList() *cobra.Command {
 func newNodeInspect() *cobra.Command {
 	var admin connection
 	cmd := &cobra.Command{
-		Use: "inspect NODE", Short: "Show a node with its containers and volumes",
-		Long: "Shows a node's details, containers and volumes, including why a container can't be placed or moved. " +
+		Use: "inspect NODE", Short: "Show a node with its instances and volumes",
+		Long: "Shows a node's details, instances and volumes, including why an instance can't be placed or moved. " +
 			"NODE is a name, an ID, or the short ID from \"kiosc node ls\".",
 		Example: "  kiosc node inspect host-2\n  kiosc node inspect host-2 --json",
 		Args:    cobra.ExactArgs(1),
@@ -197,7 +197,7 @@ func showDetails(w io.Writer, n client.NodeStatus, now time.Time) error {
 			{"Memory", fmt.Sprintf("%s (%s reserved)", gib(n.MemoryBytes), gib(n.ReservedBytes))},
 			{"Network mode", orDash(n.NetworkMode)}, {"Egress rules", egressRules(n)}, {"Labels", labels(n.Labels)},
 			{"Managers", orDash(strings.Join(n.Managers, ", "))}, {"App traffic", way(n)},
-			{"Containers", fmt.Sprintf("%d active of %d placed", n.Active, n.Containers)}}...)
+			{"Instances", fmt.Sprintf("%d active of %d placed", n.Active, n.Containers)}}...)
 	}
 	for _, w := range n.Warnings {
 		rows = append(rows, []string{"Warning", w})
@@ -216,7 +216,7 @@ func showDetails(w io.Writer, n client.NodeStatus, now time.Time) error {
 		rows = append(rows, []string{c.ID, c.Project, c.Title, c.State, orDash(c.Note)})
 	}
 	fmt.Fprintln(w)
-	return table(w, "CONTAINER | PROJECT | TITLE | STATE | NOTE", rows)
+	return table(w, "INSTANCE | PROJECT | APP | STATE | NOTE", rows)
 }
 
 // way is how the manager that was asked reaches the apps of a Docker host.
@@ -233,8 +233,8 @@ func newNodeDrain() *cobra.Command {
 	var now, detach bool
 	cmd := &cobra.Command{
 		Use: "drain NODE", Short: "Drain a Docker host",
-		Long: "Stops scheduling on a Docker host and moves its containers and volumes, including idle volumes, to " +
-			"other hosts. A container moves when its app has no users, or at the deadline. If no other host can run " +
+		Long: "Stops scheduling on a Docker host and moves its instances and volumes, including idle volumes, to " +
+			"other hosts. An instance moves when its app has no users, or at the deadline. If no other host can run " +
 			"it, it keeps running and the command reports why.\n\n" +
 			"The command waits until everything has moved, and exits with 1 if a moved app does not start within 5 " +
 			"minutes. Ctrl-C stops waiting, but the drain continues. Use \"kiosc node activate\" to return the host " +
@@ -267,7 +267,7 @@ func newNodeDrain() *cobra.Command {
 	admin.add(cmd)
 	cmd.Flags().Var(duration(&deadline, 10*time.Minute), "deadline", "how long to wait for users to leave, at most "+
 		"168h")
-	cmd.Flags().BoolVar(&now, "now", false, "move containers immediately, ignoring --deadline")
+	cmd.Flags().BoolVar(&now, "now", false, "move instances immediately, ignoring --deadline")
 	cmd.Flags().BoolVar(&detach, "detach", false, "start the drain without waiting for it")
 	return cmd
 }
@@ -316,9 +316,9 @@ var idle = []string{"initial", "created", "exited", "failed", "dead", "deleted",
 // stillRuns tells what is active on a node that drains, and why.
 func stillRuns(n client.NodeStatus, now time.Time) string {
 	var text strings.Builder
-	count := fmt.Sprintf("%d containers are still running", n.Active)
+	count := fmt.Sprintf("%d instances are still running", n.Active)
 	if n.Active == 1 {
-		count = "1 container is still running"
+		count = "1 instance is still running"
 	}
 	fmt.Fprintf(&text, "%s on %s", count, plain(n.Name))
 	waits := ""

@@ -51,12 +51,12 @@ Egress rules    not verified
 Labels          -
 Managers        m1, m2
 App traffic     -
-Containers      1 active of 2 placed
+Instances       1 active of 2 placed
 Drain deadline  `+local(by)+`
 
-CONTAINER  PROJECT  TITLE  STATE    NOTE
-1a         Demo     Shiny  running  No other host has the label gpu.
-2b         Demo     Old    exited   -
+INSTANCE  PROJECT  APP    STATE    NOTE
+1a        Demo     Shiny  running  No other host has the label gpu.
+2b        Demo     Old    exited   -
 `, out.String())
 }
 
@@ -90,9 +90,9 @@ func TestDrainWaits(t *testing.T) {
 	require.Equal(t, "host-2\n", stdout)
 	until := "; users can stay until " + by.Local().Format("2006-01-02 15:04:05 MST") + ":\n"
 	const jupyter = "  Jupyter (Demo), running: No other Docker host has the label gpu.\n"
-	require.Equal(t, "2 containers are still running on host-2"+until+
+	require.Equal(t, "2 instances are still running on host-2"+until+
 		"  Shiny [2J (Demo), running: moves when its last user leaves\n"+jupyter+
-		"1 container is still running on host-2"+until+jupyter, stderr)
+		"1 instance is still running on host-2"+until+jupyter, stderr)
 	require.Equal(t, []string{"POST /kioscadmin/api/nodes/drain/host-2", look, look, look}, f.names())
 }
 
@@ -102,7 +102,7 @@ func TestDrainSaysNothingTwice(t *testing.T) {
 	busy := host("host-2", 1, client.PlacedContainer{Title: "Shiny", Project: "Demo", State: "moving"})
 	f.answer(look, busy, busy, host("host-2", 0))
 	_, stderr := f.ok("node", "drain", "host-2", "--now")
-	require.Equal(t, "1 container is still running on host-2:\n  Shiny (Demo), moving\n", stderr)
+	require.Equal(t, "1 instance is still running on host-2:\n  Shiny (Demo), moving\n", stderr)
 }
 
 func TestDrainDetached(t *testing.T) {

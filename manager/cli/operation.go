@@ -113,7 +113,7 @@ func showOperation(w io.Writer, o client.Operation) error {
 		{"State:", operationState(o)},
 		{"Progress:", operationProgress(o)},
 		{"Error:", o.Error},
-		{"Subject:", strings.TrimSpace(o.Subject.Type + " " + o.Subject.Name)},
+		{"Subject:", strings.TrimSpace(strings.Replace(o.Subject.Type, "container", "app", 1) + " " + o.Subject.Name)},
 		{"Project:", cmp.Or(o.Subject.ProjectTitle, o.Subject.Project)},
 		{"Requester:", o.Requester},
 		{"Canceled by:", o.CanceledBy},

@@ -22,7 +22,7 @@ func TestOperation_ListShowWaitAndCancel(t *testing.T) {
 		s.ok(words("operation ls --project Mice --kind chore")...))
 	require.Equal(t, id+"\n", s.ok(words("operation ls -q")...))
 	require.Contains(t, s.refused(1, words("operation ls --kind nap")...), "chore, deployment")
-	require.Regexp(t, `Subject: +container App`, s.ok("operation", "show", id[:8]))
+	require.Regexp(t, `Subject: +app App`, s.ok("operation", "show", id[:8]))
 	require.Contains(t, s.refused(1, "operation", "show", id[:7]), "not found")
 	s.refused(2, "operation", "wait", id, "--timeout=-1s")
 

@@ -48,7 +48,7 @@ func (p project) notes() string {
 func newProject() *cobra.Command {
 	cmd := &cobra.Command{Use: "project", Short: "Manage projects and categories"}
 	cmd.AddCommand(newProjectList(), newProjectShow(), newProjectCreate(), newProjectUpdate(), newProjectEgress(),
-		newProjectRemove())
+		newProjectRemove(), newProjectInvite(), newProjectInvitations(), newProjectUninvite())
 	return cmd
 }
 
@@ -242,9 +242,9 @@ func newProjectRemove() *cobra.Command {
 	cmd := overREST(&cobra.Command{
 		Use: "rm PROJECT", Short: "Delete a project or an empty category",
 		Long: "Permanently deletes a project with its members, templates and timeline, or an empty category. If the " +
-			"project has containers or small files, --force is required. Deletion finishes when the Docker hosts " +
-			"have removed its containers; use --wait to wait for that.\n\n" +
-			"The volumes that its containers use are also deleted, each once it has a final snapshot, unless the " +
+			"project has apps or small files, --force is required. Deletion finishes when the Docker hosts " +
+			"have removed its apps; use --wait to wait for that.\n\n" +
+			"The volumes that its apps use are also deleted, each once it has a final snapshot, unless the " +
 			"site has no snapshots. Personal and unused volumes stay on their Docker hosts until their owners or an " +
 			"administrator delete them. The command reports what happens to each volume.",
 		Example: "  kiosc project rm \"Lab / Old mice\" --force --wait",
@@ -267,7 +267,7 @@ func newProjectRemove() *cobra.Command {
 		defer cancel()
 		return c.awaitProjectGone(ctx, p.UUID)
 	})
-	cmd.Flags().BoolVar(&force, "force", false, "also delete its containers and small files")
+	cmd.Flags().BoolVar(&force, "force", false, "also delete its apps and small files")
 	wait.add(cmd)
 	return cmd
 }
@@ -285,6 +285,6 @@ func (c *connection) isEmpty(ctx context.Context, p project) error {
 	if containers.Count+len(files) == 0 {
 		return nil
 	}
-	return fmt.Errorf("%s isn't empty (containers: %d, small files: %d); use --force to delete everything, including "+
-		"the containers' volumes except personal ones", p.FullTitle, containers.Count, len(files))
+	return fmt.Errorf("%s isn't empty (apps: %d, small files: %d); use --force to delete everything, including "+
+		"the apps' volumes except personal ones", p.FullTitle, containers.Count, len(files))
 }

@@ -57,7 +57,7 @@ func TestProjectsAreChanged(t *testing.T) {
 	require.Contains(t, s.refused(1, "project", "update", "Old rats", "--title", ""), "title: ")
 
 	s.Container("App")
-	require.Contains(t, s.refused(1, "project", "rm", "Mice"), "Mice isn't empty (containers: 1, small files: 0); "+
+	require.Contains(t, s.refused(1, "project", "rm", "Mice"), "Mice isn't empty (apps: 1, small files: 0); "+
 		"use --force to delete everything")
 	require.Empty(t, s.ok("project", "rm", "Old rats"))
 	s.ok("project", "rm", "Mice", "--force", "--wait")

@@ -19,7 +19,7 @@ type quietOutput struct {
 	field string
 	// argument is the position, counted from 1, of the argument that identifies the new object.
 	argument int
-	// excludes is a flag whose output has no identifier.
+	// excludes lists the flags whose output has no identifier, separated by spaces.
 	excludes string
 }
 
@@ -27,55 +27,56 @@ var quietUUIDs = quietOutput{noun: "UUIDs", field: "sodar_uuid"}
 
 // quietOutputs has the commands that list or create objects.
 var quietOutputs = map[string]quietOutput{
-	"announcement add":          quietUUIDs,
-	"announcement ls":           quietUUIDs,
-	"container create":          quietUUIDs,
-	"container history":         {noun: "revision numbers", field: "version", excludes: "version"},
-	"container import":          quietUUIDs,
-	"container instances":       quietUUIDs,
-	"container ls":              quietUUIDs,
-	"container packages":        {noun: "names", field: "packages.name"},
-	"container public-versions": {noun: "UUIDs", field: "version"},
-	"container publish":         {noun: "UUIDs", field: "sodar_uuid", excludes: "dry-run"},
-	"container versions":        quietUUIDs,
-	"data-mount ls":             {noun: "names", field: "name"},
-	"data-mount set":            {noun: "names", field: "name"},
-	"deploy":                    {noun: "the container's UUID", field: "container", excludes: "dry-run"},
-	"docker ls":                 {noun: "image IDs", field: "images.id"},
-	"file ls":                   quietUUIDs,
-	"file mkdir":                quietUUIDs,
-	"file put":                  quietUUIDs,
-	"image ls":                  {noun: "image IDs", field: "id"},
-	"image push":                {noun: "image IDs", field: "id"},
-	"image-allow-list ls":       {noun: "patterns", field: "patterns"},
-	"link create":               {noun: "the link, as without this flag"},
-	"link ls":                   quietUUIDs,
-	"member add":                {noun: "the username", argument: 2},
-	"member ls":                 {noun: "usernames", field: "user.username"},
-	"node ls":                   {noun: "UUIDs", field: "id"},
-	"notice ls":                 quietUUIDs,
-	"operation ls":              {noun: "IDs", field: "id"},
-	"project create":            quietUUIDs,
-	"project ls":                quietUUIDs,
-	"quota ls":                  {noun: "the UUIDs of projects", field: "project"},
-	"registry ls":               {noun: "host names", field: "host"},
-	"registry set":              {noun: "the host name", argument: 2},
-	"remote-site add":           {noun: "the secret, as without this flag"},
-	"remote-site ls":            quietUUIDs,
-	"remote-site projects":      {noun: "UUIDs", field: "projects.sodar_uuid"},
-	"settings ls":               {noun: "names", field: "variable"},
-	"task ls":                   {noun: "names", field: "name"},
-	"template copy":             quietUUIDs,
-	"template create":           quietUUIDs,
-	"template ls":               quietUUIDs,
-	"token create":              {noun: "the token, as without this flag"},
-	"token ls":                  {noun: "IDs", field: "id"},
-	"user add":                  {noun: "a generated password, as without this flag"},
-	"user ls":                   {noun: "usernames", field: "username"},
-	"volume files":              {noun: "the paths of a folder's entries", field: "entries.path"},
-	"volume ls":                 {noun: "names", field: "name"},
-	"volume put":                {noun: "the path", field: "path"},
-	"volume snapshot":           {noun: "the snapshot's ID", field: "id"},
+	"announcement add":     quietUUIDs,
+	"announcement ls":      quietUUIDs,
+	"app create":           quietUUIDs,
+	"app history":          {noun: "revision numbers", field: "version", excludes: "revision version"},
+	"app import":           quietUUIDs,
+	"app instances":        quietUUIDs,
+	"app ls":               quietUUIDs,
+	"app packages":         {noun: "names", field: "packages.name"},
+	"app public-versions":  {noun: "UUIDs", field: "version"},
+	"app publish":          {noun: "UUIDs", field: "sodar_uuid", excludes: "dry-run"},
+	"app versions":         quietUUIDs,
+	"data-mount ls":        {noun: "names", field: "name"},
+	"data-mount set":       {noun: "names", field: "name"},
+	"deploy":               {noun: "the app's UUID", field: "container", excludes: "dry-run"},
+	"docker ls":            {noun: "image IDs", field: "images.id"},
+	"file ls":              quietUUIDs,
+	"file mkdir":           quietUUIDs,
+	"file put":             quietUUIDs,
+	"image ls":             {noun: "image IDs", field: "id"},
+	"image push":           {noun: "image IDs", field: "id"},
+	"image-allow-list ls":  {noun: "patterns", field: "patterns"},
+	"link create":          {noun: "the link, as without this flag"},
+	"link ls":              quietUUIDs,
+	"member add":           {noun: "the username", argument: 2},
+	"member ls":            {noun: "usernames", field: "user.username"},
+	"node ls":              {noun: "UUIDs", field: "id"},
+	"notice ls":            quietUUIDs,
+	"operation ls":         {noun: "IDs", field: "id"},
+	"project create":       quietUUIDs,
+	"project invitations":  quietUUIDs,
+	"project ls":           quietUUIDs,
+	"quota ls":             {noun: "the UUIDs of projects", field: "project"},
+	"registry ls":          {noun: "host names", field: "host"},
+	"registry set":         {noun: "the host name", argument: 2},
+	"remote-site add":      {noun: "the secret, as without this flag"},
+	"remote-site ls":       quietUUIDs,
+	"remote-site projects": {noun: "UUIDs", field: "projects.sodar_uuid"},
+	"settings ls":          {noun: "names", field: "variable"},
+	"task ls":              {noun: "names", field: "name"},
+	"template copy":        quietUUIDs,
+	"template create":      quietUUIDs,
+	"template ls":          quietUUIDs,
+	"token create":         {noun: "the token, as without this flag"},
+	"token ls":             {noun: "IDs", field: "id"},
+	"user add":             {noun: "a generated password, as without this flag"},
+	"user ls":              {noun: "usernames", field: "username"},
+	"volume files":         {noun: "the paths of a folder's entries", field: "entries.path"},
+	"volume ls":            {noun: "names", field: "name"},
+	"volume put":           {noun: "the path", field: "path"},
+	"volume snapshot":      {noun: "the snapshot's ID", field: "id"},
 }
 
 // addQuiet adds --quiet to the commands of quietOutputs below a parent.
@@ -92,7 +93,7 @@ func addQuiet(parent *cobra.Command) {
 func (q quietOutput) add(cmd *cobra.Command) {
 	quiet := cmd.Flags().BoolP("quiet", "q", false, "print only "+q.noun)
 	groupFlags(cmd, outputFlags, "quiet")
-	for _, other := range []string{"json", q.excludes} {
+	for _, other := range strings.Fields("json " + q.excludes) {
 		if cmd.Flags().Lookup(other) != nil {
 			cmd.MarkFlagsMutuallyExclusive("quiet", other)
 		}

@@ -62,6 +62,8 @@ func TestQuiet_PrintsOnlyIdentifiers(t *testing.T) {
 	project := created(words("project create Rats"), "project ls", uuid)
 	created(words("announcement add Hello"), "announcement ls", uuid)
 	created(words("data-mount set genomes /srv/genomes"), "data-mount ls", "genomes")
+	s.ok(words("project invite Rats ben@example.org guest")...)
+	require.Regexp(t, uuid, s.only(quiet(words("project invitations Rats")...)...))
 	created(words("member add Rats guest guest"), "member ls Rats", "guest")
 	created(words("registry set Rats registry.example.org robot"), "registry ls Rats", "registry.example.org")
 	created(words("file mkdir Rats tables"), "file ls Rats", uuid)

@@ -29,8 +29,8 @@ func newQuotaList() *cobra.Command {
 	var admin connection
 	cmd := &cobra.Command{
 		Use: "ls", Short: "List quotas and their usage",
-		Long: "Lists the quotas and usage of the site and each project: running or starting containers, their CPU " +
-			"and memory limits, small files, pushed images and bundles. With --json, sizes are in bytes.",
+		Long: "Lists the quotas and usage of the site and each project: running or starting instances, their CPU " +
+			"and memory limits, small files, pushed images and code. With --json, sizes are in bytes.",
 		Example: "  kiosc quota ls",
 		Args:    cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
@@ -86,8 +86,8 @@ func newQuotaSet() *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "set PROJECT|site", Short: "Set the quotas of a project or the site",
 		Long: "Changes the specified quotas of a project or the whole site. Use \"none\" to remove a quota. " +
-			"Containers that are already running are not stopped.\n\n" +
-			"A container counts from its start request until it has stopped. CPU and memory quotas count its limits, " +
+			"Instances that are already running are not stopped.\n\n" +
+			"An instance counts from its start request until it has stopped. CPU and memory quotas count its limits, " +
 			"or its reservations if it has no limits. Size limits apply to each volume and each writable layer, and " +
 			"a project's override the site's.",
 		Example: "  kiosc quota set Mice --running 10 --memory 32g\n  kiosc quota set site --cpus 64 --files 500m\n  " +
@@ -113,12 +113,12 @@ func newQuotaSet() *cobra.Command {
 	}
 	admin.add(cmd)
 	addJSON(cmd, &admin.asJSON)
-	cmd.Flags().StringVar(&in.Running, "running", "", "maximum number of running containers, or none")
+	cmd.Flags().StringVar(&in.Running, "running", "", "maximum number of running instances, or none")
 	cmd.Flags().StringVar(&in.CPUs, "cpus", "", "maximum total CPUs, such as 2.5, or none")
 	cmd.Flags().StringVar(&in.Memory, "memory", "", "maximum total memory, such as 8g, or none")
 	cmd.Flags().StringVar(&in.Files, "files", "", "maximum total size of small files, such as 100m, or none")
 	cmd.Flags().StringVar(&in.Images, "images", "",
-		"maximum total size of pushed images and bundles, such as 20g, or none")
+		"maximum total size of pushed images and code, such as 20g, or none")
 	cmd.Flags().StringVar(&in.VolumeDefault, "volume-default", "", "default size limit of a volume, or none")
 	cmd.Flags().StringVar(&in.VolumeMax, "volume-max", "", "maximum size limit of a volume, or none")
 	cmd.Flags().StringVar(&in.LayerDefault, "layer-default", "", "default size limit of a writable layer, or none")

@@ -24,7 +24,7 @@ func newClusterRotateCA() *cobra.Command {
 		Long: "Replaces the certificate authority (CA) that nodes use to authenticate each other. Nodes switch " +
 			"automatically and without downtime, because both CAs are trusted until the rotation finishes. Existing " +
 			"join tokens become invalid.\n\n" + rotateHelp +
-			"Restart a skipped Docker host with --join and --token; it keeps its containers. Remove a skipped " +
+			"Restart a skipped Docker host with --join and --token; it keeps its instances. Remove a skipped " +
 			"manager, empty its data directory, and join it again.",
 		Example: "  kiosc cluster rotate-ca\n  kiosc cluster rotate-ca --leave-behind host-3",
 	})

@@ -60,8 +60,8 @@ func printJSON(w io.Writer, raw json.RawMessage) error {
 const (
 	managerHead = "NAME | ID | ROLE | HEALTH | LAST CONTACT | INDEX | LAG | DISK FREE | ADDRESS | VERSION"
 	agentHead   = "NAME | ID | HEALTH | AVAILABILITY | LAST CONTACT | DOCKER | CPUS | MEMORY | DISK FREE | " +
-		"CONTAINERS | LABELS | VERSION"
-	nodeHead = "NAME | ID | ROLE | HEALTH | AVAILABILITY | LAST CONTACT | DISK FREE | CONTAINERS | VERSION"
+		"INSTANCES | LABELS | VERSION"
+	nodeHead = "NAME | ID | ROLE | HEALTH | AVAILABILITY | LAST CONTACT | DISK FREE | INSTANCES | VERSION"
 )
 
 func managerRow(n client.NodeStatus, now time.Time) []string {

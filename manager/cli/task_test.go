@@ -88,9 +88,9 @@ func TestSweepingContainers(t *testing.T) {
 	require.Equal(t, 1, code)
 	require.Equal(t, "PROJECT  TITLE  UUID  STATE   RESULT\nMice     App    c-1   exited  removed\nMice     Other  "+
 		"c-2   exited  NOT REMOVED: Too many.\n", stdout)
-	require.Equal(t, "kiosc: 1 of 2 containers failed or are still pending; run the command again to retry\n", stderr)
+	require.Equal(t, "kiosc: 1 of 2 apps failed or are still pending; run the command again to retry\n", stderr)
 	stdout, _ = f.ok("container", "remove-stopped", "--remove")
-	require.Equal(t, "No stopped containers to remove.\n", stdout)
+	require.Equal(t, "No stopped apps to remove.\n", stdout)
 	require.JSONEq(t, `{"remove":false}`, f.requests()[0].body)
 	require.JSONEq(t, `{"remove":true}`, f.requests()[1].body)
 

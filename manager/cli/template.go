@@ -23,7 +23,7 @@ func (t *template) id() string     { return t.UUID }
 func (t *template) path() []string { return t.titles }
 
 func newTemplate() *cobra.Command {
-	cmd := &cobra.Command{Use: "template", Short: "Manage container templates"}
+	cmd := &cobra.Command{Use: "template", Short: "Manage templates"}
 	cmd.AddCommand(newTemplateList(), newTemplateShow(), newTemplateCreate(), newTemplateUpdate(), newTemplateCopy(),
 		newTemplateRemove())
 	return cmd
@@ -113,7 +113,7 @@ func newTemplateCreate() *cobra.Command {
 			"\n" + specFlagsHelp,
 		Example: "  kiosc template create Mice --title Jupyter --repository jupyter/base-notebook --container-port " +
 			"8888\n" +
-			"  kiosc container show Mice/App --json | kiosc template create Mice --from - --title \"Like App\"",
+			"  kiosc app show Mice/App --json | kiosc template create Mice --from - --title \"Like App\"",
 		Args: cobra.MaximumNArgs(1),
 	}, func(cmd *cobra.Command, c *connection, args []string) error {
 		var in client.SpecInput
@@ -137,7 +137,7 @@ func newTemplateUpdate() *cobra.Command {
 	fields := specFlags{template: true}
 	cmd := onTemplate(&cobra.Command{
 		Use: "update TEMPLATE", Short: "Edit a template",
-		Long: "Changes the specified fields. Containers that were created from the template are not affected.\n" +
+		Long: "Changes the specified fields. Apps that were created from the template are not affected.\n" +
 			"\n" + specFlagsHelp,
 		Example: "  kiosc template update Jupyter --tag 2026-11",
 		Args:    cobra.ExactArgs(1),
@@ -174,7 +174,7 @@ func newTemplateCopy() *cobra.Command {
 func newTemplateRemove() *cobra.Command {
 	return onTemplate(&cobra.Command{
 		Use: "rm TEMPLATE", Short: "Delete a template",
-		Long:    "Deletes a template. Containers that were created from it are not affected.",
+		Long:    "Deletes a template. Apps that were created from it are not affected.",
 		Example: "  kiosc template rm Mice/Jupyter",
 		Args:    cobra.ExactArgs(1),
 	}, func(cmd *cobra.Command, c *connection, t *template, _ []string) error {

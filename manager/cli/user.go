@@ -160,7 +160,7 @@ func newUserLs() *cobra.Command {
 						u.CreatedAt.Local().Format(time.DateOnly), lastLogin(u)})
 				}
 				defer printDecisions(cmd.ErrOrStderr(), users)
-				return table(w, "NAME | FULL NAME | E-MAIL | SUPERUSER | ACTIVE | CREATED | LAST LOGIN", rows)
+				return table(w, "NAME | FULL NAME | EMAIL | SUPERUSER | ACTIVE | CREATED | LAST LOGIN", rows)
 			})(admin.Accounts(cmd.Context()))
 		},
 	}

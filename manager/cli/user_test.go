@@ -63,9 +63,9 @@ func TestUsersInATable(t *testing.T) {
 		LastLogin: &at,
 	}, {Name: "ana", FullName: "Ana\x1b[1m", CreatedAt: at}})
 	stdout, _ := f.ok("user", "ls")
-	require.Equal(t, "NAME   FULL NAME  E-MAIL  SUPERUSER  ACTIVE  CREATED     LAST LOGIN\n"+
-		"admin                     yes        yes     2026-01-02  2026-01-02\n"+
-		"ana    Ana [1m            no         no      2026-01-02  unknown\n", stdout)
+	require.Equal(t, "NAME   FULL NAME  EMAIL  SUPERUSER  ACTIVE  CREATED     LAST LOGIN\n"+
+		"admin                    yes        yes     2026-01-02  2026-01-02\n"+
+		"ana    Ana [1m           no         no      2026-01-02  unknown\n", stdout)
 	stdout, _ = f.ok("user", "ls", "--json")
 	require.Contains(t, stdout, `"username": "ana"`)
 }

@@ -225,7 +225,7 @@ func showVolume(w io.Writer, v client.Volume) error {
 		{"Host", orDash(v.Host)},
 		{"Size", volumeSize(v)},
 		{"Limit", volumeLimit(v)},
-		{"Containers", orDash(strings.Join(v.Containers, ", "))},
+		{"Apps", orDash(strings.Join(v.Containers, ", "))},
 		{"Recovery point", recoveryPoint(v.LatestSnapshot)},
 	}
 	for _, warning := range []string{v.RecoveryWarning, v.KeptProblem, v.SnapshotProblem, v.CannotMove} {

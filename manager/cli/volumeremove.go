@@ -18,7 +18,7 @@ func newVolumeRemove() *cobra.Command {
 	cmd := volumeCommand(&cobra.Command{
 		Use:   "rm PROJECT VOLUME",
 		Short: "Delete a volume or a conflict",
-		Long: "Deletes a volume that no running instance uses. Containers that mount it get an empty volume at their " +
+		Long: "Deletes a volume that no running instance uses. Apps that mount it get an empty volume at their " +
 			"next start. Its files are kept until they have a final snapshot, from which \"kiosc volume restore\" " +
 			"can recover them for a limited time. Without --force, the command only reports what would happen.\n\n" +
 			"With --conflict, it permanently discards the copy on that host and keeps the volume.\n\n" +

@@ -75,7 +75,7 @@ func (c *connection) awaitState(ctx context.Context, id, want string) error {
 		return actionError(now, "the action failed")
 	case now.State == "running" && now.ContainerID == nil && now.Replicas+now.MinInstances == 0:
 		c.warn(now.Title + ": No instance was started, so the image and settings are untested. Use " +
-			`"kiosc container open --wait" or --min-instances 1 to test them.`)
+			`"kiosc app open --wait" or --min-instances 1 to test them.`)
 	}
 	return nil
 }
@@ -99,7 +99,7 @@ func actionError(c client.Container, what string) error {
 	if reason := cmp.Or(c.Reason, c.PortProblem); reason != nil {
 		what += ": " + plain(*reason)
 	}
-	return fmt.Errorf("%s\n  See \"kiosc container logs %s\"", what, c.UUID)
+	return fmt.Errorf("%s\n  See \"kiosc app logs %s\"", what, c.UUID)
 }
 
 // awaitRollout waits until changed settings are in effect, and returns the container.
@@ -111,7 +111,7 @@ func (c *connection) awaitRollout(cmd *cobra.Command, saved client.Container, wa
 	ctx, cancel := wait.context(cmd)
 	defer cancel()
 	if err := c.awaitState(ctx, id, want); err != nil {
-		return client.Container{}, fmt.Errorf("the settings were saved, but the rollout did not succeed: %w", err)
+		return client.Container{}, fmt.Errorf("the settings were saved, but the deployment did not succeed: %w", err)
 	}
 	return c.Container(cmd.Context(), id)
 }
@@ -124,7 +124,7 @@ func (c *connection) awaitGone(ctx context.Context, id string) error {
 		case client.IsNotFound(err):
 			return true, nil
 		case err == nil && outcome(now) != client.OutcomePending:
-			return false, actionError(now, "the container could not be removed")
+			return false, actionError(now, "the app could not be removed")
 		}
 		return false, err
 	})

@@ -122,7 +122,7 @@ func TestWait_RemovalFails(t *testing.T) {
 			for _, command := range []string{"container stop App", "container rm App", "project rm Mice --force"} {
 				stderr, code := s.withHost(command, func(in state.Instance) { s.Report(in.ID, state.Failed) })
 				require.Equal(t, 1, code, command)
-				require.Contains(t, stderr, "kiosc container logs", command)
+				require.Contains(t, stderr, "kiosc app logs", command)
 			}
 		})
 	}
@@ -139,7 +139,7 @@ func TestStopAll_InstanceFailsToStop(t *testing.T) {
 				stderr, code := s.withHost("container stop-all",
 					func(in state.Instance) { s.Report(in.ID, state.Failed) })
 				require.Equal(t, 1, code)
-				require.Contains(t, stderr, "1 of 1 containers")
+				require.Contains(t, stderr, "1 of 1 apps")
 			}
 		})
 	}
@@ -162,10 +162,10 @@ func TestWait_PullFailsWhileTheAppRuns(t *testing.T) {
 	c, _ := s.Read(id)
 	s.Do(&state.ContainerReported{Container: id, Node: c.Instance.Node, State: state.Running,
 		DockerID: c.Instance.DockerID, IP: "172.30.0.9"})
-	require.Contains(t, s.ok("container", "ls"), "running (rollout failed)", "a later observation keeps the failure")
+	require.Contains(t, s.ok("container", "ls"), "running (deployment failed)", "a later observation keeps the failure")
 	s.Do(&state.ContainerReported{Container: id, Node: c.Instance.Node, State: state.Running,
 		DockerID: c.Instance.DockerID, Suspension: state.Suspension{IdleSince: time.Now().UTC()}})
-	require.Contains(t, s.ok("container", "ls"), "running (rollout failed)", "and so does a suspension")
+	require.Contains(t, s.ok("container", "ls"), "running (deployment failed)", "and so does a suspension")
 }
 
 func TestWait_OlderManager(t *testing.T) {
