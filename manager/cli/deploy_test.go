@@ -75,7 +75,7 @@ func TestDeploy_UploadsOnlyChanges(t *testing.T) {
 		"kiosc.yaml", "memory_limit: 1 GiB\nenvironment: {KEY: hunter2}\nenvironment_secret_keys: KEY")
 	stdout, stderr, code := s.deploy(nil, dir, "--dry-run")
 	require.Zero(t, code, stderr)
-	require.Regexp(t, `(?s)^Would create Atlas with the template streamlit.*added +app.py.*KEY: <masked>`, stdout)
+	require.Regexp(t, `(?s)^Would create Atlas with the runtime streamlit.*added +app.py.*KEY: <masked>`, stdout)
 	s.View(func(tx *state.Tx) error {
 		return tx.EachBundle("", func(state.Bundle) bool { t.Error("a dry run has uploaded"); return false })
 	})
@@ -102,7 +102,7 @@ func TestDeploy_UploadsOnlyChanges(t *testing.T) {
 	require.NoError(t, os.Remove(filepath.Join(dir, "old.txt")))
 	flags := []string{dir, "--memory-limit", "2g", "-e", "KEY=hunter3"}
 	stdout, _, _ = s.deploy(nil, append(flags, "--dry-run")...)
-	require.Equal(t, "Would update and restart Atlas with the template streamlit.\n\nPlan:\n"+
+	require.Equal(t, "Would update and restart Atlas with the runtime streamlit.\n\nPlan:\n"+
 		"  Template:    streamlit (the app's setting)\n  Main file:   app.py (the app's setting)\n"+
 		"  Interpreter: Python 3.12 (from the image)\n  Packages needed by the runtime:\n    streamlit\n"+
 		"\nFiles (20 B to upload):\n"+
@@ -133,7 +133,7 @@ func TestDeploy_UploadsOnlyChanges(t *testing.T) {
 	s.FinishActions()
 	_, stderr, code = s.deploy(s.responds, archive)
 	require.Zero(t, code, stderr)
-	require.Contains(t, stderr, "Creating Copy with the template streamlit")
+	require.Contains(t, stderr, "Creating Copy with the runtime streamlit")
 	require.NotContains(t, stderr, "Uploading", "the project has this bundle")
 }
 
@@ -143,7 +143,7 @@ func TestDeploy_ReportsAFailure(t *testing.T) {
 	var old state.Instance
 	_, stderr, code := s.deploy(func(trial state.Instance) { old = trial; s.FinishActions() }, report)
 	require.Zero(t, code, stderr)
-	require.Contains(t, stderr, "Creating qc with the template static\nUploading 1 of 1 file ")
+	require.Contains(t, stderr, "Creating qc with the runtime static\nUploading 1 of 1 file ")
 
 	require.NoError(t, os.WriteFile(report, []byte("2"), 0o644))
 	stdout, stderr, code := s.deploy(func(trial state.Instance) {

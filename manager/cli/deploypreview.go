@@ -97,7 +97,7 @@ func runtimeNote(d client.Deployment) string {
 	if d.Runtime == nil {
 		return ""
 	}
-	return " with the template " + plain(*d.Runtime)
+	return " with the runtime " + plain(*d.Runtime)
 }
 
 func sizeOf(files []client.BundleFile) (size int64) {

@@ -56,7 +56,7 @@ func TestSoakRuntimes(t *testing.T) {
 			k := testbed.Start(t, m.Settings()...)
 			f := newLockedFolder(t, &k.Client, k.Binary, "Colony", map[string]any{})
 			require.NoError(t, os.CopyFS(f.dir, os.DirFS(filepath.Join("testdata", "runtimes", app.folder))))
-			require.Contains(t, f.deploy(app.files...), "with the template "+app.runtime)
+			require.Contains(t, f.deploy(app.files...), "with the runtime "+app.runtime)
 			id := f.id()
 			use := func(site, where string) {
 				b := open(t, site)
