@@ -22,7 +22,7 @@ const (
 )
 
 // overreaching are the response fields that would act on more than the app:
-// docs/security.md has the reason for each. Names are in canonical form.
+// docs/internals/isolation.md has the reason for each. Names are in canonical form.
 var overreaching = map[string]scope{
 	// The domain, or the host with all its ports.
 	"Alt-Svc":                     anywhere,

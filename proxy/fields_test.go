@@ -12,7 +12,7 @@ import (
 )
 
 func TestFieldsThatDontPass_AreDocumented(t *testing.T) {
-	page, err := os.ReadFile("../docs/security.md")
+	page, err := os.ReadFile("../docs/internals/isolation.md")
 	require.NoError(t, err)
 	for _, name := range append(proxy.Overreaching(), proxy.Identifying()...) {
 		if strings.HasSuffix(name, "-") {

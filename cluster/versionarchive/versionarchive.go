@@ -1,5 +1,5 @@
 // Package versionarchive writes and reads the archive of a published version: a tar file in the OCI image layout, which
-// docker load accepts. docs/version-archives.md describes the format.
+// docker load accepts. docs/internals/volumes.md describes the format.
 //
 // Code, dependencies, volumes and small files are stored once, as layers of images that are ready to run.
 //

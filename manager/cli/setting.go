@@ -143,7 +143,7 @@ func newSettingsSet() *cobra.Command {
 func newSettingsReset() *cobra.Command {
 	return overREST(&cobra.Command{
 		Use: "reset VARIABLE…", Short: "Reset site settings to their defaults",
-		Example: "  kiosc settings reset KIOSC_SESSION_IDLE",
+		Example: "  kiosc settings reset KIOSC_SESSION_IDLE KIOSC_SESSION_LIFE",
 		Args:    cobra.MinimumNArgs(1),
 	}, func(cmd *cobra.Command, c *connection, args []string) error {
 		values := make(map[string]string)

@@ -39,7 +39,8 @@ func TestMovingIn(t *testing.T) {
 	}
 	page, err := os.ReadFile("../../../docs/migration.md")
 	require.NoError(t, err)
-	blocks := regexp.MustCompile("(?s)```sh\n(.*?)```").FindAllStringSubmatch(string(page), -1)
+	_, section, _ := strings.Cut(string(page), "\n## Migrate from Kiosc 0.5\n")
+	blocks := regexp.MustCompile("(?s)```sh\n(.*?)```").FindAllStringSubmatch(section, -1)
 	require.Len(t, blocks, 4)
 	var said []string
 	const skipsRecords = " && exit 1 || test $? = 4" // the sample has records that cannot be imported

@@ -147,7 +147,7 @@ func (h *hostile) answers(head, word string) bool {
 	return strings.Contains(answer, word)
 }
 
-// try is a row of the table in docs/security.md.
+// try is a row of the table in docs/internals/isolation.md.
 type try struct {
 	what  string
 	works func() bool
@@ -277,10 +277,10 @@ func (h *hostile) heads() []try {
 	}
 }
 
-// triesNothingElse compares with the table of docs/security.md, whose other rows name tests of their own.
+// triesNothingElse compares with the table of docs/internals/isolation.md, whose other rows name tests of their own.
 func triesNothingElse(t *testing.T, all []try) {
 	t.Helper()
-	text, err := os.ReadFile("../../../docs/security.md")
+	text, err := os.ReadFile("../../../docs/internals/isolation.md")
 	require.NoError(t, err)
 	_, table, ok := strings.Cut(string(text), "\n| A hostile app tries to |")
 	require.True(t, ok)
@@ -300,7 +300,7 @@ func triesNothingElse(t *testing.T, all []try) {
 	require.Contains(t, string(text), fmt.Sprintf("**%d of %[1]d** attacks fail", len(rows)))
 }
 
-// TestAHostileApp has an app try what docs/security.md says that it can't, and counts what works.
+// TestAHostileApp has an app try what docs/internals/isolation.md says that it can't, and counts what works.
 func TestAHostileApp(t *testing.T) {
 	t.Parallel()
 	data, outside := t.TempDir(), t.TempDir()

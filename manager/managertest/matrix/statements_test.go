@@ -73,10 +73,10 @@ func TestTheTableOfStatementsNamesRealTests(t *testing.T) {
 	require.Greater(t, len(rows), 90)
 }
 
-// TestTheTableOfAHostileAppNamesRealTests is for the rows of docs/security.md that have a test of their own.
+// TestTheTableOfAHostileAppNamesRealTests is for the rows of docs/internals/isolation.md that have a test of their own.
 func TestTheTableOfAHostileAppNamesRealTests(t *testing.T) {
 	tests, named := proofs{}, 0
-	for _, cells := range rowsOf(t, "security.md", "A hostile app tries to") {
+	for _, cells := range rowsOf(t, "internals/isolation.md", "A hostile app tries to") {
 		if strings.TrimSpace(cells[2]) != "" {
 			tests.find(t, cells[2])
 			named++

@@ -10,7 +10,7 @@ import (
 	"kiosc/cluster/msg"
 )
 
-// limit applies to a whole text. docs/limits.md lists them.
+// limit applies to a whole text. docs/internals/limits.md lists them.
 type limit struct {
 	max     int
 	message msg.Text
