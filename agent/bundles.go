@@ -30,7 +30,7 @@ func (x *execution) create(ctx context.Context, m engine.Making) (dockerID strin
 	if dockerID, err = x.engine.Create(ctx, m); err != nil {
 		return "", err
 	}
-	x.step("Copying the app's files into the container", -1)
+	x.step("Copying the app's code into the Docker container", -1)
 	hiding, err := x.engine.Fill(ctx, dockerID, content)
 	if errors.Is(err, engine.ErrNoVolume) {
 		return "", bundles.ErrMissing

@@ -130,7 +130,7 @@ func (w *watch) explainUnfiltered(r *wire.Report) {
 	if r.State == "exited" && w.unfiltered[r.Observed.DockerID] {
 		r.Observed.Interrupted = true
 		r.Lines = []wire.TaskLine{{Time: time.Now(), Process: "task", Level: "warning",
-			Text: "Restarting the container, so that the project's egress policy applies to its DNS queries."}}
+			Text: "Restarting the app, so that the project's egress policy applies to its DNS queries."}}
 	}
 }
 

@@ -272,7 +272,7 @@ func (x *execution) make(ctx context.Context, older []wire.Observed) (o wire.Obs
 	if err := x.engine.Retain(ctx, want.Image, imageID); err != nil {
 		x.line("task", "warning", "The next build or pull may delete this image: "+err.Error())
 	}
-	x.step("Creating the container", -1)
+	x.step("Creating the Docker container", -1)
 	recordedID, digest := x.engine.Identify(ctx, want, imageID)
 	id, err := x.create(ctx, engine.Making{Container: x.order.Container, Generation: x.order.Generation,
 		Placement: x.order.Placement, Spec: x.order.Spec, ImageID: imageID, RecordedID: recordedID, ImageDigest: digest,
@@ -320,7 +320,7 @@ func (x *execution) image(ctx context.Context, want engine.Wanted,
 
 func (x *execution) startDocker(ctx context.Context, o wire.Observed) (string, wire.Observed, error) {
 	x.line("task", "info", "Starting ...")
-	x.step("Starting the container", -1)
+	x.step("Starting the app", -1)
 	if err := x.report(ctx, false, "created", o); err != nil {
 		return "", o, err
 	}
@@ -392,7 +392,7 @@ func (x *execution) stopDocker(ctx context.Context, o wire.Observed) (wire.Obser
 		return o, nil
 	}
 	x.line("task", "info", "Stopping ...")
-	x.step("Stopping the container", -1)
+	x.step("Stopping the app", -1)
 	if o.State == "paused" {
 		if err := x.engine.Unpause(ctx, o.DockerID); err != nil {
 			return o, err
@@ -427,7 +427,7 @@ func (x *execution) change(ctx context.Context, name, from string,
 	}
 	if len(found) == 0 {
 		return "", wire.Observed{}, errors.New("the Docker container no longer exists on its Docker host; start the " +
-			"container again")
+			"app again")
 	}
 	o := found[0]
 	if o.State != from {

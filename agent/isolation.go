@@ -55,7 +55,7 @@ func (f *firewallSync) isolationWarning(reason error) msg.Text {
 	if reason == nil || !f.isolating.Load() {
 		return ""
 	}
-	return msg.New("Per-user and seat instances are not isolated from other containers: %s.", reason)
+	return msg.New("Per-user and seat instances are not isolated from other instances: %s.", reason)
 }
 
 // portsChanged has the rules rewritten, because a container that starts in an isolated network is closed until then.

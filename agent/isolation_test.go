@@ -15,7 +15,7 @@ import (
 	"kiosc/cluster/wire"
 )
 
-const notIsolated = "Per-user and seat instances are not isolated from other containers: "
+const notIsolated = "Per-user and seat instances are not isolated from other instances: "
 
 // startGuarded starts an agent with a firewall.
 func startGuarded(t *testing.T) (o *stream, node string) {

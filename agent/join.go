@@ -74,7 +74,7 @@ func (a *Agent) rejoin(ctx context.Context, cause error) error {
 	a.rejoined.Lock()
 	defer a.rejoined.Unlock()
 	advice := fmt.Errorf("%w; get a token with \"kiosc join-token agent\", and start this agent with --join and "+
-		"--token. It keeps its identity and its containers", cause)
+		"--token. It keeps its identity and its instances", cause)
 	if a.cfg.Token == "" || time.Since(a.rejoined.at) < rejoinEvery {
 		return advice
 	}

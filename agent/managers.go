@@ -53,7 +53,7 @@ func saveManagers(dir string, managers []wire.ManagerAddress) error {
 
 // ErrNoManagers says that an agent doesn't know where any manager is.
 var ErrNoManagers = errors.New("this agent's list of managers is missing or damaged. Start it with --join and the " +
-	"host:port of a manager's cluster port; it keeps its identity and its containers")
+	"host:port of a manager's cluster port; it keeps its identity and its instances")
 
 // CheckManagers fails with ErrNoManagers where neither the settings nor the data directory name a manager.
 func CheckManagers(dir string, settings []string, logger *slog.Logger) error {

@@ -24,7 +24,7 @@ const (
 )
 
 // unconfirmed is what visitors' managers hear while the host may not serve.
-const unconfirmed = "This Docker host lost its connection and is waiting for the leader to confirm its containers."
+const unconfirmed = "This Docker host lost its connection and is waiting for the leader to confirm its instances."
 
 // reach connects with a container for as long as the host may serve it, which ends ctx. The caller must call cancel.
 func (a *Agent) reach(parent context.Context, to wire.ProxyHeader) (ctx context.Context, cancel func(), conn net.Conn,

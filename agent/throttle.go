@@ -49,7 +49,7 @@ func (t *throttle) finish() error {
 	if left == 1 {
 		lines = "line was"
 	}
-	text := fmt.Sprintf("%d %s dropped here because the container writes more than %d MiB per second.", left, lines,
+	text := fmt.Sprintf("%d %s dropped here because the app writes more than %d MiB per second.", left, lines,
 		floodRate>>20)
 	t.left = 0
 	return t.put(entry{line: wire.LogLine{Time: t.last, Text: text}, after: t.after, left: left})

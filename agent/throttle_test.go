@@ -48,6 +48,6 @@ func TestLinesComeBackAfterAFlood(t *testing.T) {
 	require.Empty(t, got)
 	room.room, room.at = 0, time.Now().Add(-2*time.Second) // as if so much time had passed
 	require.NoError(t, room.take(wire.LogLine{Text: "again"}, wire.Cursor{}))
-	require.Equal(t, []string{"1 line was dropped here because the container writes more than 1 MiB per " +
+	require.Equal(t, []string{"1 line was dropped here because the app writes more than 1 MiB per " +
 		"second.", "again"}, got)
 }

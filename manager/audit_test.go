@@ -160,7 +160,7 @@ func recordsWhoHadAccess(t *testing.T, n *node) {
 	granted := []string{
 		"guest[API] download file results.csv",
 		"guest download file results.csv",
-		"guest open the app of app",
+		"guest open app app",
 		"admin[API] read the log of app",
 		"admin[API] download the log of app",
 		"admin read the log of app",
@@ -172,8 +172,8 @@ func recordsWhoHadAccess(t *testing.T, n *node) {
 		"guest[API] access denied: export the version Radium (v1)",
 		"outsider[API] access denied: export the volume data",
 		"outsider[API] access denied: download file results.csv",
-		"outsider[API] access denied: open the app of app",
-		"outsider access denied: open the app of app",
+		"outsider[API] access denied: open app app",
+		"outsider access denied: open app app",
 	}
 	byApp := []string{"app read file results.csv"}
 	direct := []string{"guest[API] access denied: export a snapshot of the volume data"} // not through the proxy

@@ -88,7 +88,7 @@ func TestAHostThatCantStartContainers(t *testing.T) {
 		n.running(token, id)
 		require.True(t, well.had("start "+id))
 		if sick.had("start " + id) {
-			require.Contains(t, n.log(token, id), "The Docker host d1 cannot start the container. Retrying on d2.")
+			require.Contains(t, n.log(token, id), "The Docker host d1 cannot start the app. Retrying on d2.")
 			require.NotContains(t, n.log(token, id), "Action failed")
 			require.Eventually(t, func() bool { return sick.had("move " + id) }, soon, 20*time.Millisecond,
 				"it gives up what it has of it")

@@ -52,14 +52,15 @@ func (m *Manager) periodic() []tasks.Task {
 	}
 	return []tasks.Task{
 		{Name: "check", Schedule: "30s", Timeout: 30 * time.Second, Run: m.dispatcher.Check,
-			About: "Compares the containers on each Docker host with the stored state, in case an event was missed."},
+			About: "Compares the Docker containers on each Docker host with the stored state, in case an event was " +
+				"missed."},
 		{Name: "drop-uploads", Schedule: "1m", Timeout: 30 * time.Second,
 			Run:   m.nodes.IfClockRight(m.service.Files.DropIdleUploads),
 			About: "Deletes incomplete uploads of small files."},
 		{Name: "prune-timeline", Schedule: "23 2 * * *", Timeout: 10 * time.Minute, Run: m.nodes.IfClockRight(prune),
 			About: "Deletes timeline events that are older than the retention period."},
 		{Name: "sync", Schedule: "1m", Run: controller.Sync,
-			About: "Retries the last action of containers that are not in their desired state, such as apps that " +
+			About: "Retries the last action of instances that are not in their desired state, such as those that " +
 				"have exited."},
 		{Name: "stop-expired", Schedule: "1m", Run: m.nodes.IfClockRight(controller.StopExpired),
 			About: "Stops apps that have reached their maximum lifetime or an idle timeout set in minutes."},

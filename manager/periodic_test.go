@@ -131,7 +131,7 @@ func orphanToRemove(t *testing.T, l *node, key string) (removed func(next *node)
 		next.run("orphans")
 		once := events(next)
 		require.Len(t, once, 1)
-		require.Equal(t, "remove the orphaned Docker container {docker} of container {container} from the Docker "+
+		require.Equal(t, "remove the orphaned Docker container {docker} of app {container} from the Docker "+
 			"host {node}", once[0].Description)
 	}
 }

@@ -68,8 +68,8 @@ func aQuotaHolds(t *testing.T, all []*node) {
 			continue
 		}
 		require.Equal(t, fault.Conflict, fault.CodeOf(err), "%v", err)
-		require.ErrorContains(t, err, "The container quota of this project is reached: 10 of 10 containers are "+
-			"running or starting.")
+		require.ErrorContains(t, err, "The instance quota of this project is reached: 10 of 10 instances are running "+
+			"or starting.")
 	}
 	require.Equal(t, quota, started)
 	for _, n := range all {

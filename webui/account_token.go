@@ -118,8 +118,8 @@ func scopeText(t state.Token, titles map[string]string) msg.Text {
 // scopeLabels are the choices of a token's scope.
 var scopeLabels = []option{
 	{string(state.ScopeAll), "all: all of your permissions"},
-	{string(state.ScopeOperate), "operate: read access, plus opening apps and starting and stopping containers"},
-	{string(state.ScopeRead), "read: view containers and logs"},
+	{string(state.ScopeOperate), "operate: read access, plus opening, starting and stopping apps"},
+	{string(state.ScopeRead), "read: view apps and logs"},
 }
 
 // tokenForm has what was entered.

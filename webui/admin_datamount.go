@@ -88,7 +88,7 @@ func dataMountFields(in client.DataMountInput) []field {
 			Help: "A directory on the Docker hosts (/srv/data) or an NFS export (nfs.example.org:/export/data) that " +
 				"their agents allow in KIOSC_DATA_SOURCES."},
 		{Name: "description", Label: "Description", Max: state.MaxDataMountDescription, Value: in.Description,
-			Help: "Shown to users who create containers."},
+			Help: "Shown to users who create apps."},
 		{Name: "writable", Label: "Allow write access", Kind: "check", Value: writable},
 		{Name: "hosts", Label: "Docker hosts", Kind: "area", Rows: 3, Value: strings.Join(in.Hosts, "\n"),
 			Help: "One host name or placement constraint per line, such as node.labels.storage == isilon; leave " +
@@ -104,7 +104,7 @@ func (ui *UI) newDataMountPage(v *request) (dataMountPage, error) {
 		adminFrame: ui.adminSubpage(v, "data-mounts", "Add data mount"),
 		Action:     dataMountPath + "create",
 		Fields: append([]field{{Name: "name", Label: "Name", Required: true, Max: spec.MaxVolumeName,
-			Help: "The permanent name by which containers refer to it, such as genomes."}},
+			Help: "The permanent name by which apps refer to it, such as genomes."}},
 			dataMountFields(client.DataMountInput{})...),
 	}, v.Actor.CheckAdmin()
 }
@@ -159,7 +159,7 @@ func losing(containers []data.DataUser, in func(project string) bool) msg.Text {
 	if len(titles) == 0 {
 		return ""
 	}
-	return msg.New(" These containers use it. They keep running, but cannot be started again: %s.",
+	return msg.New(" These apps use it. They keep running, but cannot be started again: %s.",
 		strings.Join(titles, ", "))
 }
 

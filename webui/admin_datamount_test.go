@@ -34,7 +34,7 @@ func TestAdministratorsGiveProjectsData(t *testing.T) {
 	require.Contains(t, s.get("guest", settingsAfter(made)).body, ">genomes:/data</pre>")
 
 	page := html.UnescapeString(s.get("root", at+"update/genomes").body)
-	require.Contains(t, page, "Revoke access to genomes for Mice? These containers use it")
+	require.Contains(t, page, "Revoke access to genomes for Mice? These apps use it")
 	require.Contains(t, page, "Mice / Atlas.")
 	require.Contains(t, page, "Atlas</a> (not started)")
 	s.post("root", at+"take/genomes", "project", s.Project)

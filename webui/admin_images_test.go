@@ -29,7 +29,7 @@ func TestAdministratorsSayWhichImagesAreAllowed(t *testing.T) {
 		s.post("root", address, "patterns", " rocker/* \r\n\r\nregistry.example.org/**\r\n").status)
 	body := s.get("root", page).body
 	require.Contains(t, body, "rocker/*\nregistry.example.org/**</textarea>")
-	require.Contains(t, body, "Containers with disallowed images")
+	require.Contains(t, body, "Apps with disallowed images")
 	require.Contains(t, body, `href="/containers/detail/`+c)
 	detail := s.get("owner", "/containers/detail/"+c).body
 	require.Contains(t, detail, "is no longer allowed on this site")
@@ -55,7 +55,7 @@ func TestAdministratorsSayWhichImagesAreAllowed(t *testing.T) {
 func TestPushedImages_AreMarkedAndNeedPermission(t *testing.T) {
 	s := newSite(t)
 	const page, address = "/kioscadmin/overview/images", "/kioscadmin/image-allow-list"
-	const badge, warning, checked = ">pushed</span>", "Some containers have pushed images", `-help" checked>`
+	const badge, warning, checked = ">pushed</span>", "Some apps have pushed images", `-help" checked>`
 	c, list, images := s.Container("App"), "/containers/"+s.Project+"?view=list", "/containers/images/"+s.Project
 	require.NotContains(t, s.get("owner", list).body, badge)
 	image := ocitest.Image{Name: "nginx:latest", Layers: []string{"own"}}

@@ -174,6 +174,6 @@ func healthLabel(health string) msg.Text {
 
 // DrainQuestion is the confirmation before a drain.
 func (n nodeRow) DrainQuestion() msg.Text {
-	return msg.New("Drain %s? Its containers and volumes move to other Docker hosts. Connected users have one hour to "+
+	return msg.New("Drain %s? Its instances and volumes move to other Docker hosts. Connected users have one hour to "+
 		"finish. Files saved outside volumes are lost.", n.Name)
 }

@@ -139,7 +139,7 @@ func (p *overviewPage) addNodes(status site.ClusterStatus) {
 
 func failureText(c *apps.ContainerView) msg.Text {
 	if c.Status().State == state.Running {
-		return msg.New("The rollout of %s / %s failed. %s", c.ProjectTitle, c.Spec().Title,
+		return msg.New("The deployment of %s / %s failed. %s", c.ProjectTitle, c.Spec().Title,
 			state.Summarize(c.Rollout.Reason))
 	}
 	return msg.New("%s / %s failed. %s", c.ProjectTitle, c.Spec().Title, state.Summarize(c.Rollout.Reason))

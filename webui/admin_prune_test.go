@@ -119,8 +119,8 @@ func TestRemovalFromDocker(t *testing.T) {
 		swept                   bool
 	}{
 		{"image", "sha256:used", "", "In use by the Docker container db.", false},
-		{"image", "sha256:named", "The container Mice / App needs this image to start.", "", false},
-		{"image", "sha256:digest", "The container Mice / Pinned needs this image to start.", "", false},
+		{"image", "sha256:named", "The app Mice / App needs this image to start.", "", false},
+		{"image", "sha256:digest", "The app Mice / Pinned needs this image to start.", "", false},
 		{"image", "sha256:old", "", "", true},
 		{"image", "sha256:0123456789abcdef", "", "", true},
 		{"volume", "nameless", "", "", true},
@@ -128,12 +128,12 @@ func TestRemovalFromDocker(t *testing.T) {
 		{"volume", "somebodys", "Not created by Kiosc. It may contain user data.", "", false},
 		{"volume", "other-kiosc", "Managed by another Kiosc cluster.",
 			"Managed by another Kiosc cluster.", false},
-		{"volume", "old-agents", "Created by Kiosc. Upgrade the host's agent to see which container uses it.",
-			"Created by Kiosc. Upgrade the host's agent to see which container uses it.", false},
-		{"volume", "kiosc-data", "Belongs to the container Mice / App.",
-			"Belongs to the container Mice / App.", false},
-		{"volume", "kiosc-forgotten", "Belongs to the project Mice, but no container uses it. It may contain " +
-			"user data.", "", false},
+		{"volume", "old-agents", "Created by Kiosc. Upgrade the host's agent to see which app uses it.",
+			"Created by Kiosc. Upgrade the host's agent to see which app uses it.", false},
+		{"volume", "kiosc-data", "Belongs to the app Mice / App.",
+			"Belongs to the app Mice / App.", false},
+		{"volume", "kiosc-forgotten", "Belongs to the project Mice, but no app uses it. It may contain user " +
+			"data.", "", false},
 		{"volume", "kiosc-lost", "Belongs to a deleted project. It may contain user data.", "", false},
 	} {
 		got := s.removal(one.kind, one.id, false)
@@ -157,7 +157,7 @@ func TestAnUnusedImageIsRemovedAfterAConfirmation(t *testing.T) {
 	s := newDocker(t)
 	list := s.get("root", "/kioscadmin/overview/docker").body
 	for _, text := range []string{"db, db2 and 10 more", "5 MiB", "3 MiB", "unknown",
-		"Belongs to the container Mice / App.",
+		"Belongs to the app Mice / App.",
 		removePath + "?image=sha256%3aold",
 		removePath + "?volume=somebodys", removePath + "?unused=images", removePath + "?unused=volumes"} {
 		require.Contains(t, list, text)
@@ -242,7 +242,7 @@ func TestAVolumeThatMayHoldDataHasAWarning(t *testing.T) {
 		"cannot be undone.")
 	require.Contains(t, page, "freeing an unknown amount of disk space")
 	page = s.get("root", removePath+"?volume=kiosc-data").body
-	require.Contains(t, page, "The volume kiosc-data: Belongs to the container Mice / App.")
+	require.Contains(t, page, "The volume kiosc-data: Belongs to the app Mice / App.")
 	require.NotContains(t, page, ">Remove</button>")
 	require.Equal(t, http.StatusFound, s.post("root", removePath, "volume", "kiosc-forgotten").status)
 	require.Equal(t, []string{"remove kiosc-forgotten"}, s.cluster.done)

@@ -45,9 +45,9 @@ func sharesOf(v projects.QuotaView) []shareView {
 	}
 	count := func(n int64) msg.Text { return msg.Verbatim(strconv.FormatInt(n, 10)) }
 	cpus := func(milli int64) msg.Text { return msg.Number(human.CPUs(milli)) }
-	return []shareView{one("Running containers", v.Running, count), one("CPUs", v.CPUs, cpus),
+	return []shareView{one("Running instances", v.Running, count), one("CPUs", v.CPUs, cpus),
 		one("Memory", v.Memory, msg.Bytes),
-		one("Small files", v.Files, msg.Bytes), one("Images and bundles", v.Images, msg.Bytes)}
+		one("Small files", v.Files, msg.Bytes), one("Images and code", v.Images, msg.Bytes)}
 }
 
 // limited are the shares that have a limit.
@@ -159,18 +159,18 @@ func (ui *UI) quotaPage(v *request) (p quotaPage, project string, err error) {
 		}
 		return f
 	}
-	const byDefault, most msg.Text = "Optional size, such as 10 GiB, for containers that set no limit.",
-		"Optional size that no container's limit can exceed."
+	const byDefault, most msg.Text = "Optional size, such as 10 GiB, for apps that set no limit.",
+		"Optional size that no app's limit can exceed."
 	shares := sharesOf(q)
 	p.Fields = []field{
-		limit("running", "Running containers", shares[0], "Includes containers that are starting; leave empty for no "+
+		limit("running", "Running instances", shares[0], "Includes instances that are starting; leave empty for no "+
 			"quota."),
-		limit("cpus", "CPUs", shares[1], "Total CPU limit of running containers. A container without a limit counts "+
+		limit("cpus", "CPUs", shares[1], "Total CPU limit of running instances. An instance without a limit counts "+
 			"with its reservation, and one with neither cannot start."),
 		limit("memory", "Memory", shares[2], "Total memory, counted like CPUs, such as 32 GiB."),
 		limit("files", "Small files", shares[3], "Total size of all small files, such as 100 MiB."),
-		limit("images", "Images and bundles", shares[4],
-			"The uncompressed size of all pushed images and bundles, such as 20 GiB."),
+		limit("images", "Images and code", shares[4],
+			"The uncompressed size of all pushed images and code, such as 20 GiB."),
 		size("volume_default", "Default volume limit", q.Volume.Default, byDefault),
 		size("volume_max", "Maximum volume limit", q.Volume.Max, most),
 		size("layer_default", "Default writable layer limit", q.Layer.Default, byDefault),

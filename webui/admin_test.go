@@ -144,7 +144,7 @@ func TestTheListOfAllContainers(t *testing.T) {
 	page := s.get("guest", "/containerlist/").body
 	require.Contains(t, page, "beta")
 	require.NotContains(t, page, `name="container"`, "a guest has nothing to select for")
-	require.Contains(t, s.get("outsider", "/containerlist/").body, "No containers yet")
+	require.Contains(t, s.get("outsider", "/containerlist/").body, "No apps yet")
 	before := func(body, first, second string) bool {
 		return strings.Index(body, ">"+first+"<") < strings.Index(body, ">"+second+"<")
 	}

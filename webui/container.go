@@ -95,7 +95,7 @@ func (ui *UI) containers(v *request) error {
 		return err
 	}
 	p := containersPage{
-		frame:             ui.frame(v, msg.New("Containers of %s", about.Title)),
+		frame:             ui.frame(v, msg.New("Apps of %s", about.Title)),
 		projectContainers: list,
 		Follow:            follow,
 		Head:              headOf(about),

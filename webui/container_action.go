@@ -107,7 +107,7 @@ func (ui *UI) delete(v *request) error {
 	_, message := answer(err)
 	switch fault.CodeOf(err) {
 	case "":
-		ui.setFlash(v.Ctx, flash{Text: "Container deleted."})
+		ui.setFlash(v.Ctx, flash{Text: "App deleted."})
 	case fault.Conflict:
 		ui.setFlash(v.Ctx, flash{Bad: true, Text: message})
 		return v.Redirect("/containers/detail/" + view.ID)

@@ -92,7 +92,7 @@ func (ui *UI) importVersionForm(v *request, app string) (project string, p formP
 			Help: "Keep this page open until the import has finished."},
 	}
 	p.Trail, err = ui.containerTrail(v, about.ID)
-	p.Trail = append(p.Trail, crumb{"Versions", back})
+	p.Trail = append(p.Trail, crumb{"Published versions", back})
 	return about.ID, p, err
 }
 

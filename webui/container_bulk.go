@@ -23,9 +23,9 @@ func (ui *UI) registerBulk(app *fiber.App) {
 var bulkButtons = []control{
 	{Action: state.Start, Label: "Start", Icon: "play-fill"},
 	{Action: state.Restart, Label: "Restart", Icon: "arrow-clockwise",
-		Question: "Restart the selected containers? Files saved outside their volumes are discarded."},
+		Question: "Restart the selected apps? Files saved outside their volumes are discarded."},
 	{Action: state.Stop, Label: "Stop", Icon: "stop-fill",
-		Question: "Stop the selected containers? Files saved outside their volumes are discarded."},
+		Question: "Stop the selected apps? Files saved outside their volumes are discarded."},
 	{Action: state.Delete, Label: "Delete", Icon: "trash"},
 }
 
@@ -88,7 +88,7 @@ func (ui *UI) bulk(v *request) error {
 }
 
 func (ui *UI) showBulkDelete(v *request, ids []string, back string) error {
-	p := bulkDeletePage{frame: ui.frame(v, "Delete containers"), Back: back}
+	p := bulkDeletePage{frame: ui.frame(v, "Delete apps"), Back: back}
 	var views []apps.ContainerView
 	for _, id := range ids {
 		view, err := ui.svc.Apps.Container(v.Actor, id)
@@ -136,9 +136,9 @@ func bulkFlash(action state.Action, outcomes []apps.Outcome) flash {
 	}
 	done := len(outcomes) - len(refused)
 	name := msg.Capitalize(msg.Enum(action))
-	text := msg.New("%s of %d containers was submitted.", name, done)
+	text := msg.New("%s of %d apps was submitted.", name, done)
 	if done == 1 {
-		text = msg.New("%s of %d container was submitted.", name, done)
+		text = msg.New("%s of %d app was submitted.", name, done)
 	}
 	if len(refused) == 0 {
 		return flash{Text: text}

@@ -38,8 +38,8 @@ func TestActionsOnASelection(t *testing.T) {
 	require.True(t, one.Status().Pending())
 	require.EqualValues(t, 1, one.Status().Generation, "one that is named twice is started once")
 	message := s.flash("contributor", got)
-	require.Contains(t, message, "Start of 1 container was submitted. 1 rejected: Two: Action start not allowed in "+
-		"state running")
+	require.Contains(t, message, "Start of 1 app was submitted. 1 rejected: Two: Action start not allowed in state "+
+		"running")
 
 	for _, user := range []string{"guest", "outsider"} {
 		s.choose(user, "stop", []string{b})
@@ -51,7 +51,7 @@ func TestActionsOnASelection(t *testing.T) {
 	// Deleting is asked for twice.
 	got = s.choose("contributor", "delete", []string{b, c})
 	require.Equal(t, http.StatusOK, got.status)
-	require.Contains(t, got.body, "these 2 containers")
+	require.Contains(t, got.body, "these 2 apps")
 	_, there := s.Read(c)
 	require.True(t, there)
 	require.Equal(t, http.StatusForbidden, s.choose("guest", "delete", []string{b}).status)

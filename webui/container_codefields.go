@@ -67,5 +67,5 @@ func (p *specPage) dropForeignCode(def *spec.Spec, from string) (note msg.Text) 
 	if def.Bundle = ""; p.Project == "" {
 		return "A template does not include the deployed code."
 	}
-	return "The code is not copied to another project. Deploy the folder to the new container."
+	return "The code is not copied to another project. Deploy the folder to the new app."
 }

@@ -69,7 +69,8 @@ func TestTemplatePages_ExplainRuntimes(t *testing.T) {
 	require.Contains(t, s.get("guest", at("detail")).body, "The copy replaces it")
 	copied := s.post("root", at("duplicate")).header.Get("Location")
 	require.Regexp(t, `(?s)Replaced by.*Shiny \(Copy\)`, s.get("guest", at("detail")).body)
-	require.Regexp(t, `(?s)Runtime: shiny<.*Replaced by Shiny \(Copy\)`, s.get("guest", "/containertemplates/site").body)
+	require.Regexp(t, `(?s)For deployed code: shiny<.*Replaced by Shiny \(Copy\)`,
+		s.get("guest", "/containertemplates/site").body)
 
 	update := strings.Replace(copied, "/detail/", "/update/", 1)
 	require.Equal(t, 302, s.post("root", update, form(t, s.get("root", update).body, "detect", "")...).status)

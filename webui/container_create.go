@@ -147,7 +147,7 @@ func (ui *UI) createPage(v *request) (p specPage, project string, err error) {
 	}
 	list := "/containers/" + project
 	p = specPage{
-		frame:    ui.frame(v, "Create container"),
+		frame:    ui.frame(v, "Create app"),
 		Trail:    append(trailOf(view), crumb{msg.Verbatim(view.Title), list}),
 		Action:   "/containers/create/" + project,
 		Cancel:   list,
@@ -255,7 +255,7 @@ func (ui *UI) create(v *request) error {
 	if err != nil {
 		return p.sendBack(v, err)
 	}
-	done := flash{Text: "Container created."}
+	done := flash{Text: "App created."}
 	if v.FormValue("start") != "" {
 		done = ui.startSaved(v, c.ID)
 	}
@@ -267,9 +267,9 @@ func (ui *UI) create(v *request) error {
 func (ui *UI) startSaved(v *request, id string) flash {
 	if _, err := ui.svc.Apps.Act(v.UserContext(), v.Actor, id, state.Start); err != nil {
 		_, why := answer(err)
-		return flash{Bad: true, Text: msg.New("The container was saved, but could not be started: %s", why)}
+		return flash{Bad: true, Text: msg.New("The app was saved, but could not be started: %s", why)}
 	}
-	return flash{Text: "Container saved and starting."}
+	return flash{Text: "App saved and starting."}
 }
 
 // updatePage makes the page for somebody who may change the container of the address.
@@ -286,7 +286,7 @@ func (ui *UI) updatePage(v *request) (p specPage, view apps.ContainerView, err e
 	}
 	detail := "/containers/detail/" + view.ID
 	p = specPage{
-		frame:  ui.frame(v, "Edit container"),
+		frame:  ui.frame(v, "Edit app"),
 		Action: "/containers/update/" + view.ID,
 		Cancel: detail,
 		Trail:  append(trail, crumb{msg.Verbatim(view.Spec().Title), detail}),
@@ -338,10 +338,10 @@ func (ui *UI) update(v *request) error {
 	if err != nil {
 		return p.sendBack(v, err)
 	}
-	done := flash{Text: "Container updated."}
+	done := flash{Text: "App updated."}
 	switch {
 	case restarted:
-		done.Text = "Container updated and restarted."
+		done.Text = "App updated and restarted."
 	case p.CanStart && v.FormValue("start") != "":
 		done = ui.startSaved(v, c.ID)
 	}
@@ -361,6 +361,9 @@ func formError(c *fiber.Ctx, err error) (status int, fields map[string][]msg.Tex
 		c.Set(fiber.HeaderRetryAfter, service.RetryAfter)
 	default:
 		return 0, nil, "", false
+	}
+	if e.Message == state.AppTitleTaken || e.Message == state.TemplateTitleTaken {
+		errors.As(fault.Field("title", e.Message), &e) // replaces the REST API's wording
 	}
 	return service.Status(err), e.Fields, e.Message, true
 }

@@ -191,8 +191,8 @@ func updateWarning(plan *deploy.Result) msg.Text {
 
 // runtimeField leaves the choice to the service by default, which follows kiosc.yaml and an existing app's runtime.
 func runtimeField(all []templates.Runtime, chosen string, plan *deploy.Result, problem error) field {
-	f := field{Name: "runtime", Label: "Runtime", Kind: "select", Value: chosen, Options: []option{{"", "Automatic"}},
-		Help: "The runtime provides the image and the command that run the code."}
+	f := field{Name: "runtime", Label: "Template", Kind: "select", Value: chosen, Options: []option{{"", "Automatic"}},
+		Help: "The template provides the image and the command that run the code."}
 	for _, r := range all {
 		f.Options = append(f.Options, option{r.Name, msg.Verbatim(r.Title)})
 		if chosen == "" && r.Name == plan.Runtime {
@@ -200,7 +200,7 @@ func runtimeField(all []templates.Runtime, chosen string, plan *deploy.Result, p
 		}
 	}
 	if _, undecided := errors.AsType[*deploy.RuntimeError](problem); undecided {
-		f.Options[0].Label = "Select a runtime."
+		f.Options[0].Label = "Select a template."
 	}
 	return f
 }

@@ -91,7 +91,7 @@ func candidateRows(problem error, titles map[string]string) (rows []candidateRow
 
 func planRows(plan *deploy.Result, titles map[string]string) (rows []planRow) {
 	if plan.Runtime != "" {
-		rows = append(rows, planRow{Label: "Runtime", Value: titles[plan.Runtime], Source: plan.RuntimeSource.Text()})
+		rows = append(rows, planRow{Label: "Template", Value: titles[plan.Runtime], Source: plan.RuntimeSource.Text()})
 	}
 	if file := plan.Spec.MainFile; file != "" {
 		rows = append(rows, planRow{Label: "Main file", Value: file, Source: plan.MainFileSource.Text()})

@@ -138,7 +138,7 @@ func (ui *UI) problemOf(a auth.Actor, view apps.ContainerView) (p *problem, err 
 	switch {
 	case p.Cause != "":
 	case view.Status().State == state.Running:
-		p.Cause = "Rollout failed"
+		p.Cause = "Deployment failed"
 	case view.Status().State == state.Exited:
 		p.Cause = "The app exited"
 	default:

@@ -136,8 +136,8 @@ func (ui *UI) searchOf(v *request, view apps.ContainerView) logSearch {
 	}
 	s.Query = query.Encode()
 	if n := view.LeftOutLines; n > 0 {
-		s.LeftOut = msg.Plural(int(n), "%d line was dropped because the container exceeded the log rate limit.",
-			"%d lines were dropped because the container exceeded the log rate limit.")
+		s.LeftOut = msg.Plural(int(n), "%d line was dropped because the app exceeded the log rate limit.",
+			"%d lines were dropped because the app exceeded the log rate limit.")
 	}
 	return s
 }

@@ -30,7 +30,7 @@ func (ui *UI) moveForm(v *request) (p formPage, container string, err error) {
 	p = formPage{
 		frame:  ui.frame(v, "Move to another project"),
 		Trail:  append(trail, crumb{msg.Verbatim(c.Spec.Title), detail}),
-		Text:   "The container keeps its URL, settings, secrets, revisions and log. The other project's members get access.",
+		Text:   "The app keeps its URL, settings, secrets, revisions and log. The other project's members get access.",
 		Lost:   []msg.Text{"Small files and registry credentials stay in this project, and the image is resolved again."},
 		Action: "/containers/move/" + container,
 		Submit: "Move",
@@ -42,13 +42,13 @@ func (ui *UI) moveForm(v *request) (p formPage, container string, err error) {
 	if len(c.Spec.Volumes) > 0 {
 		p.Warning = "Volumes stay in this project, so the app starts without its saved files. To take them along, " +
 			"download each volume and import it in the other project. If that project has an unused volume with the " +
-			"same name, the container takes it over."
+			"same name, the app takes it over."
 	}
 	if c.Status.Active() {
-		p.Lost = append(p.Lost, "Stop the container before you move it.")
+		p.Lost = append(p.Lost, "Stop the app before you move it.")
 	}
 	if len(plan.Targets) == 0 {
-		p.Text, p.Lost, p.Warning = "You need to be at least a contributor in another project to move a container.", nil, ""
+		p.Text, p.Lost, p.Warning = "You need to be at least a contributor in another project to move an app.", nil, ""
 		p.NoSubmit = true
 		return p, container, nil
 	}

@@ -33,7 +33,7 @@ func (ui *UI) chooseProject(v *request) error {
 	if err != nil {
 		return err
 	}
-	p := choosePage{frame: ui.frame(v, "Create container")}
+	p := choosePage{frame: ui.frame(v, "Create app")}
 	all = slices.DeleteFunc(all, func(e *projects.Entry) bool { return e.Category || !e.Can(auth.CreateContainer) })
 	q, query := queryOf(v).findingBy("Project"), rawQuery(v.Ctx)
 	q.keep, _ = url.ParseQuery(query) // the form skips what it cannot read, too

@@ -58,7 +58,7 @@ func (ui *UI) publishPage(v *request) (p publishPage, in versions.Input, err err
 	}
 	p = publishPage{
 		ID:        view.ID,
-		Trail:     append(trail, crumb{"Versions", versionsPath + view.ID}),
+		Trail:     append(trail, crumb{"Published versions", versionsPath + view.ID}),
 		Revisions: field{Name: "revision", Label: "Revision", Kind: "select", Value: strconv.FormatUint(in.Revision, 10)},
 		Name: field{
 			Name:     "name",

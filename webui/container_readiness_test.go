@@ -48,7 +48,7 @@ func TestPages_StartingUntilThePortOpens(t *testing.T) {
 		require.Equal(t, http.StatusOK, s.get("guest", "/containers/proxy/lobby/"+id).status)
 
 		report(&state.ClosedPort{Port: 80, Overdue: true})
-		require.Contains(t, s.get("owner", pages[0]).body, "nothing is listening on port 80 in the container.")
+		require.Contains(t, s.get("owner", pages[0]).body, "nothing is listening on port 80 in the Docker container.")
 		report(&state.ClosedPort{Port: 80, Listening: []string{"0.0.0.0:3838", "[::]:3838"}})
 		for _, page := range pages {
 			require.Contains(t, s.get("owner", page).body, "Listens on port 3838, not 80<", page)
@@ -80,8 +80,8 @@ func TestPages_FailedRollout(t *testing.T) {
 		}
 		require.Regexp(t, `alert-danger problem">\n<h2>The app crashed</h2>\n.*exit code 3`,
 			s.get("owner", "/containers/detail/"+id).body)
-		require.Contains(t, s.get("owner", "/containers/"+s.Project).body, "Rollout failed")
-		require.Contains(t, s.get("root", "/kioscadmin/overview").body, "The rollout of Mice / App failed.")
+		require.Contains(t, s.get("owner", "/containers/"+s.Project).body, "Deployment failed")
+		require.Contains(t, s.get("root", "/kioscadmin/overview").body, "The deployment of Mice / App failed.")
 		require.NotContains(t, s.get("guest", "/containers/detail/"+id).body, "exit code 3")
 	})
 }

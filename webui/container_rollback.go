@@ -87,7 +87,7 @@ func (ui *UI) renderRollback(v *request, status int, refusal msg.Text) error {
 	}
 	for _, key := range plan.MissingSecrets {
 		p.Secrets = append(p.Secrets, field{Name: secretField + key, Label: msg.New("Secret value of %s", key),
-			Kind: "password", Required: true, Help: "The container no longer has this secret."})
+			Kind: "password", Required: true, Help: "The app no longer has this secret."})
 	}
 	return render(v.Ctx, status, p)
 }

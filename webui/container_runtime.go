@@ -37,7 +37,7 @@ func (ui *UI) runtimeOf(v *request, t *templates.TemplateView) (*runtimePart, er
 		{Label: "Detection", Value: "Automatic, by the detection rule"},
 	}}
 	if t.Detect == "" {
-		part.Rows[1].Value = "Off; users must choose this runtime"
+		part.Rows[1].Value = "Off; users must choose this template"
 	}
 	for _, replaced := range r.Replaces {
 		part.Rows = append(part.Rows,
@@ -45,11 +45,11 @@ func (ui *UI) runtimeOf(v *request, t *templates.TemplateView) (*runtimePart, er
 	}
 	switch {
 	case t.BuiltIn:
-		part.Note = "To change this runtime, for example its image, an administrator copies it to the site " +
+		part.Note = "To change this template, for example its image, an administrator copies it to the site " +
 			"templates. The copy replaces it in new deployments."
 	case t.Project == "":
 		part.Note = "Changes apply to apps that are deployed for the first time. A copy in a project replaces this " +
-			"runtime there."
+			"template there."
 	default:
 		part.Note = "Changes apply to apps that are deployed for the first time."
 	}
@@ -61,7 +61,7 @@ func (ui *UI) markRuntimes(v *request, p *templatesPage, project string) error {
 	list, err := ui.svc.Templates.Runtimes(v.Actor, project)
 	byURL := make(map[string]msg.Text)
 	for _, r := range list {
-		byURL[templateURL(&r.Template, "detail")] = msg.New("Runtime: %s", r.Name)
+		byURL[templateURL(&r.Template, "detail")] = msg.New("For deployed code: %s", r.Name)
 		for _, replaced := range r.Replaces {
 			byURL[templateURL(&replaced, "detail")] = msg.New("Replaced by %s", r.Title)
 		}

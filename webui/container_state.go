@@ -171,7 +171,7 @@ func stateWarning(view apps.ContainerView) (label msg.Text) {
 		label = "Deployment failed"
 	case view.Status().State == state.Running && view.Rollout.Outcome == state.OutcomeFailed &&
 		view.Rights[auth.ViewLogs]:
-		label = "Rollout failed"
+		label = "Deployment failed"
 	}
 	return label
 }

@@ -26,7 +26,7 @@ func TestStorageWarning_AtEveryEntryPoint(t *testing.T) {
 	require.Contains(t, s.get("guest", "/containers/detail/"+id).body, noVolume+" Idle apps stop automatically.")
 
 	require.Contains(t, s.get("owner", "/containers/"+s.Project).body,
-		`formaction="/containers/bulk?action=stop" name="ask" value="Stop the selected containers? Files saved outside`)
+		`formaction="/containers/bulk?action=stop" name="ask" value="Stop the selected apps? Files saved outside`)
 	page := s.post("owner", "/containers/bulk?action=stop", "container", id, "ask", "Stop?").body
 	require.Contains(t, page, `name="action" value="stop"`, "without scripts, a page asks")
 	c, _ := s.Read(id)

@@ -32,7 +32,7 @@ func appTabs(page apps.PageView, id, here string) (tabs []appTab) {
 		{"Instances", instancesPath, page.InstancesTab},
 		{"Volumes", appVolumesPath, page.VolumesTab},
 		{"Revisions", revisionsPath, page.RevisionsTab},
-		{"Versions", versionsPath, page.VersionsTab},
+		{"Published versions", versionsPath, page.VersionsTab},
 		{"Settings", appSettingsPath, true},
 	} {
 		if tab.shown || tab.path == here {

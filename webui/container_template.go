@@ -370,7 +370,7 @@ func (ui *UI) showTemplateDelete(v *request) error {
 }
 
 func templateQuestion(t *state.Template) msg.Text {
-	return msg.New("Delete the template %s? This cannot be undone. Containers created from it are not affected.",
+	return msg.New("Delete the template %s? This cannot be undone. Apps created from it are not affected.",
 		t.Title)
 }
 

@@ -81,7 +81,7 @@ func TestUpdateFormGivesBackWhatItShows(t *testing.T) {
 
 	again := s.post("contributor", "/containers/update/"+id, form(t, page.body, "tag", "2")...)
 	require.Equal(t, 409, again.status, "the form is of an older version")
-	require.Contains(t, again.body, "Someone else has changed this container")
+	require.Contains(t, again.body, "Someone else has changed this app")
 	require.Contains(t, s.get("contributor", "/containers/settings/"+id).body, "1h30m")
 }
 
@@ -148,14 +148,14 @@ func TestUpdateOfARunningContainerRestartsIt(t *testing.T) {
 	require.Equal(t, state.Restart, c.Status().Action)
 	require.JSONEq(t, `{"B":"<masked>","A":2}`, string(c.Spec().Environment))
 	require.Contains(t, s.get("owner", "/containers/detail/"+id, "Cookie", got.header.Get("Set-Cookie")).body,
-		"Container updated and restarted.")
+		"App updated and restarted.")
 	require.Contains(t, s.get("owner", "/containers/detail/"+id).body, `href="/containers/update/`+id)
 
 	s.Report(id, state.Running)
 	page = s.get("owner", "/containers/update/"+id)
 	got = s.post("owner", "/containers/update/"+id, form(t, page.body, "title", "A better name")...)
 	require.Contains(t, s.get("owner", "/containers/detail/"+id, "Cookie", got.header.Get("Set-Cookie")).body,
-		"Container updated.")
+		"App updated.")
 	c, _ = s.Read(id)
 	require.Equal(t, "A better name", c.Spec().Title)
 	require.False(t, c.Status().Pending())

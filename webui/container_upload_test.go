@@ -60,7 +60,7 @@ func TestDrop_DeploysOnlyWhatWasReviewed(t *testing.T) {
 func TestDrop_ExplainsWhatIsWrong(t *testing.T) {
 	s := newSite(t)
 	undecided := s.drop("a/app.R", "shinyApp(ui, server)", "a/app.py", "import streamlit")
-	require.Contains(t, undecided.body, "Several runtimes match")
+	require.Contains(t, undecided.body, "Several templates match")
 	require.Equal(t, http.StatusFound, s.confirm(undecided, "title", "A", "runtime", "shiny").status)
 
 	for want, files := range map[string][]string{

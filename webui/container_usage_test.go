@@ -74,7 +74,7 @@ func TestFiguresArePlotted(t *testing.T) {
 	require.Equal(t, 15, live.Every)
 	require.Equal(t, usage.Query{Project: s.Project}, s.figures.of)
 	require.Equal(t, "1.50 CPUs", live.Plots[0].Value)
-	require.Contains(t, s.get("guest", "/containers/"+s.Project).body, "Usage of all containers")
+	require.Contains(t, s.get("guest", "/containers/"+s.Project).body, "Usage of all apps")
 
 	idle := client.Usage{CPU: 0.001, Received: 36.6}
 	s.figures.set(client.UsageReport{Now: &idle, Step: 15, Points: []client.UsagePoint{{At: 15, Usage: idle}}}, nil)

@@ -193,7 +193,7 @@ func (ui *UI) projectVersions(v *request) error {
 	if err != nil {
 		return err
 	}
-	p := projectVersionsPage{frame: ui.frame(v, "Versions"), Head: headOf(about), Project: about.ID}
+	p := projectVersionsPage{frame: ui.frame(v, "Published versions"), Head: headOf(about), Project: about.ID}
 	if p.versionList, err = ui.versionList(v, all); err != nil {
 		return err
 	}
@@ -219,7 +219,7 @@ func (ui *UI) versionTrail(v *request, view *apps.ContainerView) ([]crumb, error
 	if app, err := ui.svc.Apps.Container(v.Actor, version.Of); err == nil { // an imported version has none
 		trail = append(trail, crumb{msg.Verbatim(app.Spec().Title), detailPath + app.ID})
 	}
-	return append(trail, crumb{"Versions", versionsPageOf(view.Project, version.Of)}), nil
+	return append(trail, crumb{"Published versions", versionsPageOf(view.Project, version.Of)}), nil
 }
 
 // versionPart is what the overview of a version adds to that of an app.

@@ -85,7 +85,7 @@ func TestVolumes_PersonalOnesOnTheAdminPage(t *testing.T) {
 		}
 		require.False(t, s.removal("volume", "personal", true).Removed, one.owner)
 		require.Contains(t, s.get("root", "/kioscadmin/overview/docker").body,
-			"Personal volume of "+one.owner+" for the container Mice / Notebook.")
+			"Personal volume of "+one.owner+" for the app Mice / Notebook.")
 		s.Do(one.deactivate)
 		require.True(t, s.removal("volume", "personal", true).Removed, one.owner)
 	}

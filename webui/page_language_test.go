@@ -38,7 +38,7 @@ func TestPagesSpeakTheVisitorsLanguage(t *testing.T) {
 	// Names stay, also where they are words of Kiosc's.
 	id := s.Container("Containers")
 	list := s.get("owner", "/containers/"+s.Project).body
-	require.Contains(t, list, `<h1>Container</h1>`)
+	require.Contains(t, list, `App erstellen`)
 	require.Contains(t, list, `href="/containers/detail/`+id+`">Containers</a>`)
 	page := s.get("owner", "/containers/detail/"+id).body
 	require.Contains(t, page, `<h1>Containers</h1>`)
@@ -95,14 +95,10 @@ func sameInGerman(t *testing.T) (same []string) {
 			}
 		}
 	}
-	same = append(same, "Images – Kiosc", "kiosc.invalid/static:1")
+	same = append(same, "Images – Kiosc", "Apps – Administration – Kiosc", "kiosc.invalid/static:1")
 	same = append(same, "Shiny", "JupyterLab", "RStudio", "Streamlit", "Dash", "CELLxGENE", "Jupyter",
 		"Shiny for Python", "Static site", "[console]", "Flask", "FastAPI", "Gradio", "Panel", "Voila", "marimo",
 		"Plumber", "R Markdown with Shiny", "Quarto with Shiny")
-	for _, name := range []string{"static", "shiny", "shiny-python", "streamlit", "dash", "jupyter", "flask", "fastapi",
-		"gradio", "panel", "voila", "marimo", "plumber", "rmarkdown", "quarto"} {
-		same = append(same, "Runtime: "+name)
-	}
 	return append(same, strings.Split("Kiosc test|Apps – Kiosc|Mice|Mice – Kiosc|in Mice|About <i>mice</i>|3 – Kiosc|"+
 		"root|owner|contributor|guest|outsider|docker-1|m1|gpu=true|nginx:latest|app/|B|d0c4e7|sha256:1234|"+
 		"UTC|CPU|HTTP|HTTPS|ID|English|Deutsch|OK|INFO|LOCAL|0 B|50 MiB|"+

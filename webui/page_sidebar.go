@@ -40,7 +40,7 @@ var projectSections = []struct {
 }{
 	{"Overview", "/project/", "house", auth.FindProject, true, nil},
 	{"Containers", "/containers/", "box", auth.ViewContainer, false, nil},
-	{"Versions", projectVersionsPath, "archive", auth.ViewContainer, false, []string{importVersionPath}},
+	{"Published versions", projectVersionsPath, "archive", auth.ViewContainer, false, []string{importVersionPath}},
 	// Guests may read templates and list volumes, but can do nothing with them.
 	{"Templates", "/containertemplates/project/", "layers", auth.ViewLogs, false, nil},
 	{"Small files", "/files/", "folder", auth.ViewFiles, false, nil},

@@ -253,7 +253,8 @@ func TestCreateContainer(t *testing.T) {
 	require.NotContains(t, detail.body, "secret value")
 	again := s.post("contributor", path, "title", "My app", "repository", "nginx")
 	require.Equal(t, 400, again.status)
-	require.Contains(t, again.body, "already exists")
+	require.Contains(t, again.body, "An app with this title already exists")
+	require.NotContains(t, again.body, "Project and Title", "the wording of the REST API")
 }
 
 func TestTextsAreEscaped(t *testing.T) {
@@ -301,7 +302,7 @@ func TestActions(t *testing.T) {
 	require.Equal(t, "/containers/"+s.Project, gone.header.Get("Location"))
 	list := s.get("contributor", "/containers/"+s.Project, "Cookie",
 		strings.Split(gone.header.Get("Set-Cookie"), ";")[0])
-	require.Contains(t, list.body, "Container deleted.")
+	require.Contains(t, list.body, "App deleted.")
 	require.NotContains(t, list.body, fresh)
 }
 

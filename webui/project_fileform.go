@@ -311,8 +311,7 @@ func (ui *UI) showDeleteFile(v *request) error {
 }
 
 func fileQuestion(name string) msg.Text {
-	return msg.New("Delete the file %s? This cannot be undone. Containers that download it will no longer find "+
-		"it.", name)
+	return msg.New("Delete the file %s? This cannot be undone. Apps that download it will no longer find it.", name)
 }
 
 func (ui *UI) deleteFile(v *request) error {

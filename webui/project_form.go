@@ -14,7 +14,7 @@ import (
 )
 
 // publicChoices are the roles that all users can have in a project.
-var publicChoices = []option{{"", "none"}, {string(state.Guest), "guest: can view containers and open their apps"},
+var publicChoices = []option{{"", "none"}, {string(state.Guest), "guest: can view and open apps"},
 	{string(state.Viewer), "viewer: can view only the project and its members"}}
 
 // projectFields are the fields of a project's form. Categories are those that the visitor may put it into.
@@ -301,7 +301,7 @@ func (ui *UI) deleteProjectPage(v *request) (p formPage, view projects.View, err
 	}
 	p.Text = "The following will be deleted permanently:"
 	for _, title := range d.Containers {
-		p.Lost = append(p.Lost, msg.New("the container %s with its log", title))
+		p.Lost = append(p.Lost, msg.New("the app %s with its log", title))
 	}
 	for _, name := range d.Volumes.Unsaved() {
 		p.Lost = append(p.Lost, msg.New("the volume %s with its data", name))

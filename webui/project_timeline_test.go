@@ -24,8 +24,8 @@ func TestTheTimelineOnItsPage(t *testing.T) {
 	s.Report(c, state.Failed)
 	got := s.get("guest", address)
 	require.Equal(t, http.StatusOK, got.status)
-	require.Contains(t, got.body, `start container <a href="/containers/detail/`+c+`">One &lt;1&gt;</a>`)
-	require.Contains(t, got.body, "start container One &lt;1&gt; failed")
+	require.Contains(t, got.body, `start app <a href="/containers/detail/`+c+`">One &lt;1&gt;</a>`)
+	require.Contains(t, got.body, "start app One &lt;1&gt; failed")
 	require.Contains(t, got.body, `text-bg-danger">FAILED`)
 	require.Contains(t, s.get("guest", address+"?status=FAILED").body, "&gt; failed")
 	require.NotContains(t, s.get("guest", address+"?find=owner").body, "&gt; failed")
@@ -68,11 +68,11 @@ func TestTheTimelineFindsWhatFailed(t *testing.T) {
 		})
 	}
 	failed := s.get("guest", address).body
-	require.Contains(t, failed, `start container <a href="/containers/detail/`+early)
-	require.Contains(t, failed, "container Early has failed. The app terminated with exit code 3 immediately after "+
+	require.Contains(t, failed, `start app <a href="/containers/detail/`+early)
+	require.Contains(t, failed, "app Early has failed. The app terminated with exit code 3 immediately after "+
 		"it started.")
-	require.Contains(t, failed, `container <a href="/containers/detail/`+late)
-	require.NotContains(t, failed, "start container Late")
+	require.Contains(t, failed, `app <a href="/containers/detail/`+late)
+	require.NotContains(t, failed, "start app Late")
 	require.Contains(t, failed, " has failed. The app terminated with exit code 3.")
 	require.NotContains(t, failed, well)
 	require.NotContains(t, s.get("guest", "/timeline/"+s.Project+"?status=OK").body, early)
@@ -157,11 +157,11 @@ func TestTheTimelineInGerman(t *testing.T) {
 		Objects: []state.EventObject{{Label: "mouse", Name: "Apps"}}}})
 	address := "/timeline/" + s.Project
 	page := s.get("guest", address, "Accept-Language", "de").body
-	require.Contains(t, page, `Container <a href="/containers/detail/`+c+`">Search</a> starten`)
-	require.Contains(t, page, "Container Search starten: fehlgeschlagen")
+	require.Contains(t, page, `App <a href="/containers/detail/`+c+`">Search</a> starten`)
+	require.Contains(t, page, "App Search starten: fehlgeschlagen")
 	require.Contains(t, page, `text-bg-danger">FEHLER`)
 	require.Contains(t, page, "feed Apps by hand", "what this version doesn't know is shown as it is")
-	for _, find := range []string{"search starten", "start container"} {
+	for _, find := range []string{"search starten", "start app"} {
 		found := s.get("guest", address+"?find="+url.QueryEscape(find), "Accept-Language", "de").body
 		require.Contains(t, found, "fehlgeschlagen", find)
 		require.NotContains(t, found, "feed", find)

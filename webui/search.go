@@ -51,9 +51,12 @@ var searchTemplate = parse("search.html")
 // Render writes the page.
 func (p searchPage) Render(w io.Writer) error { return searchTemplate.Execute(w, p) }
 
+var kindLabels = map[search.Kind]msg.Text{search.Project: "project", search.Category: "category",
+	search.Container: "app", search.Template: "template", search.File: "file", search.User: "user"}
+
 // hitOf leads to what was found.
 func hitOf(h search.Hit) hit {
-	shown := hit{msg.Enum(h.Kind), h.Title, h.About, h.ProjectTitle, ""}
+	shown := hit{kindLabels[h.Kind], h.Title, h.About, h.ProjectTitle, ""}
 	switch h.Kind {
 	case search.Project, search.Category:
 		shown.Href = "/project/" + h.ID

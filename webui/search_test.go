@@ -23,7 +23,7 @@ func TestSearch(t *testing.T) {
 	}
 	require.NoError(t, json.Unmarshal([]byte(s.get("guest", "/search/ajax?q=kidney").body), &got))
 	require.Len(t, got.Hits, 1)
-	require.Equal(t, "container", got.Hits[0].Type)
+	require.Equal(t, "app", got.Hits[0].Type)
 	for _, hit := range got.Hits {
 		require.Equal(t, http.StatusOK, s.get("guest", hit.Href).status)
 	}
@@ -48,7 +48,7 @@ func TestWhatIsFoundHasAPage(t *testing.T) {
 		types[hit.Type] = true
 		require.Equal(t, http.StatusOK, s.get("root", hit.Href).status, hit.Href)
 	}
-	require.Equal(t, map[string]bool{"container": true, "template": true, "user": true, "category": true}, types)
+	require.Equal(t, map[string]bool{"app": true, "template": true, "user": true, "category": true}, types)
 }
 
 func TestSearch_OriginalURLsRedirect(t *testing.T) {

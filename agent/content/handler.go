@@ -28,7 +28,7 @@ const (
 var filePath = regexp.MustCompile(`^/containers/file/serve/([0-9a-f]{8}(?:-[0-9a-f]{4}){3}-[0-9a-f]{12})/[^/]+$`)
 
 var (
-	errNoSuchFile = errors.New("no such file for this container")
+	errNoSuchFile = errors.New("no such file for this app")
 	errNoManager  = errors.New("no manager is reachable")
 )
 
@@ -49,7 +49,7 @@ func (s *Server) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	switch {
 	case err == nil || r.Context().Err() != nil:
 	case errors.Is(err, errNoSuchFile):
-		http.Error(w, "There is no such file in this container's project.", http.StatusNotFound)
+		http.Error(w, "There is no such file in this app's project.", http.StatusNotFound)
 	default:
 		s.cfg.Logger.Warn("cannot serve a small file to a container", "file", path[1], "from", r.RemoteAddr,
 			"error", err)

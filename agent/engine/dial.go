@@ -213,8 +213,7 @@ func (e *Engine) address(ctx context.Context, dockerID string, port int) (string
 		return "", fmt.Errorf("the Docker container has no IP address in the network %s",
 			e.networkName(info.Config.Labels[labelProject]))
 	case at == "":
-		return "", fmt.Errorf("port %d of the container is not published on its Docker host; restart the "+
-			"container", port)
+		return "", fmt.Errorf("port %d of the Docker container is not published on its host; restart the app", port)
 	}
 	return at, nil
 }

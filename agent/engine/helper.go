@@ -321,7 +321,7 @@ func (e *Engine) explainExit(ctx context.Context, name string, stderr []byte) er
 		return explain(err, "the connection to a helper container was lost")
 	case exit := <-exited:
 		if exit.StatusCode == exitKilled {
-			return msg.Error("the helper container was killed or ran out of memory")
+			return msg.Error("the Docker container for this operation was killed or ran out of memory")
 		}
 		return fmt.Errorf("the helper container exited with status %d: %s", exit.StatusCode,
 			strings.ToValidUTF8(strings.TrimSpace(string(stderr)), "?"))

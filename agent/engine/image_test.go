@@ -170,8 +170,7 @@ func TestPullErrorsSayWhatToDo(t *testing.T) {
 		{"dial tcp: lookup registry.example.org: no such host", login, "is unreachable from this Docker host"},
 		{"dial tcp 192.0.2.1:443: connect: connection refused", nil, "is unreachable from this Docker host"},
 		{"failed to authorize: failed to fetch oauth token: unexpected status from GET request to " +
-			"https://registry.example.org/token: 403 Forbidden", login, "check the credentials in the container's " +
-			"settings"},
+			"https://registry.example.org/token: 403 Forbidden", login, "check the credentials in the app's settings"},
 		{"error from registry: Access Denied", nil, "if it is private, add credentials to the project's registries"},
 		{"no matching manifest for linux/amd64 in the manifest list entries: no match for platform in manifest: not " +
 			"found", nil, "is not built for the CPU architecture"},

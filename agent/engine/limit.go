@@ -31,7 +31,7 @@ func limitOf(ctx context.Context, other time.Duration) time.Duration {
 
 // tooLong tells people what they can do.
 func tooLong(limit time.Duration) error {
-	return fmt.Errorf("%w after %s; try again, or increase the container's timeout", ErrTooLong, limit)
+	return fmt.Errorf("%w after %s; try again, or increase the app's timeout", ErrTooLong, limit)
 }
 
 // judge is explain for a call that has a deadline of limit. Where that has passed while Docker answers something else,

@@ -71,6 +71,6 @@ func noAccess(ref string, login *wire.RegistryLogin, err error) error {
 				"to the project's registries (%s)", ref, err), err, errNoImage)
 	}
 	return msg.Error(msg.New("the registry %s grants the user %s no access to the image %s, or the image does not "+
-		"exist; check the credentials in the container's settings or the project's registries (%s)",
+		"exist; check the credentials in the app's settings or the project's registries (%s)",
 		login.Host, login.User, ref, err), err, errLoginDenied)
 }

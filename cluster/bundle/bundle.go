@@ -57,9 +57,9 @@ type Index []File
 
 // Errors for input beyond the limits.
 var (
-	ErrTooManyFiles = msg.Error(msg.New("a bundle can have up to %d files and folders; list the others in .kioscignore",
+	ErrTooManyFiles = msg.Error(msg.New("the code can have up to %d files and folders; list the others in .kioscignore",
 		MaxFiles))
-	ErrTooLarge = msg.Error(msg.New("a bundle can have up to %s; put large data in a volume or a data mount",
+	ErrTooLarge = msg.Error(msg.New("the code can have up to %s; put large data in a volume or a data mount",
 		msg.Bytes(int64(MaxSize))))
 	ErrEmpty = msg.Error("there are no files to deploy")
 )
@@ -153,7 +153,7 @@ func (x Index) validate() error {
 	case size > MaxSize:
 		return ErrTooLarge
 	case len(x.Encode()) > MaxIndex:
-		return msg.Error("the paths of the bundle are too long in total; list some folders in .kioscignore")
+		return msg.Error("the paths in the code are too long in total; list some folders in .kioscignore")
 	}
 	return nil
 }

@@ -23,7 +23,7 @@ const (
 )
 
 // ErrDetectionCost means that the rules exceed the limits of one detection.
-var ErrDetectionCost = msg.Error("the detection rules are too expensive for this folder; specify the runtime")
+var ErrDetectionCost = msg.Error("the detection rules are too expensive for this folder; specify the template")
 
 // Scope is where a runtime is defined.
 type Scope string

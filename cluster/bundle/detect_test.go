@@ -81,7 +81,7 @@ func TestDetect_IsBounded(t *testing.T) {
 		many[i].Rule = strings.Repeat("x", 190)
 	}
 	_, _, err = detectIn(t, files, many...)
-	require.ErrorContains(t, err, "specify the runtime")
+	require.ErrorContains(t, err, "specify the template")
 }
 
 func TestCheckRule_ExplainsErrors(t *testing.T) {

@@ -222,7 +222,7 @@ func errLargest(entries []Entry) error {
 	if largest.Size <= 0 || CheckPath(largest.Name) != nil {
 		return ErrTooLarge
 	}
-	return msg.Error(msg.New("a bundle can have up to %s, and the largest file, %s, has %s; list large data in "+
+	return msg.Error(msg.New("the code can have up to %s, and the largest file, %s, has %s; list large data in "+
 		".kioscignore, and put it in a volume or a data mount", msg.Bytes(int64(MaxSize)), largest.Name,
 		msg.Bytes(largest.Size)))
 }

@@ -26,6 +26,20 @@ func (t Text) Encode() []byte { return []byte(t) }
 // Decode is the inverse of Encode. Any input is safe to render.
 func Decode(encoded []byte) Text { return Text(encoded) }
 
+// ReplaceKey returns the message with the key that replace returns for its own. Its arguments keep their keys.
+func (t Text) ReplaceKey(replace func(key string) string) Text {
+	if !strings.HasPrefix(string(t), marker) {
+		return Text(replace(string(t)))
+	}
+	body, isFormat := strings.CutPrefix(string(t), marker+string(kindFormat))
+	fields := decodeList(body)
+	if !isFormat || len(fields) == 0 {
+		return t
+	}
+	fields[0] = Text(replace(string(fields[0])))
+	return encodeList(kindFormat, fields)
+}
+
 func encode(kind rune, body string) Text {
 	if body == "" {
 		return ""

@@ -4,6 +4,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"io"
+	"strings"
 	"testing"
 	"time"
 
@@ -38,4 +39,14 @@ func FuzzText(f *testing.F) {
 		require.Equal(t, value, msg.Stored(value, msg.New("outdated %d", 1)).String())
 		require.LessOrEqual(t, len(msg.Decode([]byte(value)).String()), 8*len(value))
 	})
+}
+
+func TestReplaceKey_LeavesArguments(t *testing.T) {
+	replace := strings.NewReplacer("old", "new").Replace
+	require.Equal(t, msg.Text("new"), msg.Text("old").ReplaceKey(replace))
+	require.Equal(t, msg.New("new %s %s", msg.Text("old"), "old"),
+		msg.New("old %s %s", msg.Text("old"), "old").ReplaceKey(replace))
+	for _, text := range []msg.Text{"", msg.Verbatim("old"), msg.Join(" ", "old", "old")} {
+		require.Equal(t, text, text.ReplaceKey(replace))
+	}
 }

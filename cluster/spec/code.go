@@ -53,7 +53,7 @@ func (s *Spec) NeedsLockFile() bool {
 var codeFields = []Field{
 	{
 		Name:    FieldBundle,
-		Label:   "Bundle",
+		Label:   "Code",
 		Section: SectionCode,
 		Since:   validate.ReleaseA3110a68,
 		Help:    "Digest of the uploaded code, which each deployment sets.",
@@ -65,8 +65,8 @@ var codeFields = []Field{
 		Section: SectionCode,
 		Since:   validate.ReleaseA3110a68,
 		Help:    "Directory that receives the uploaded code, and the app's working directory.",
-		HelpInTemplate: "Optional directory for uploaded code, such as `/srv/app`, which makes this template a " +
-			"runtime.",
+		HelpInTemplate: "Optional directory for uploaded code, such as `/srv/app`, which lets this template run " +
+			"deployed code.",
 		Value: nullTextField(MaxPath, func(s *Spec) *string {
 			return &s.BundlePath
 		}).cleaned(mountPath).also(checkBundlePath),
@@ -76,7 +76,7 @@ var codeFields = []Field{
 		Label:   "Main file",
 		Section: SectionCode,
 		Since:   validate.ReleaseA3110a68,
-		Help:    "Optional file in the bundle that replaces `__KIOSC_MAIN_FILE__` in the command and in variables.",
+		Help:    "Optional file in the code that replaces `__KIOSC_MAIN_FILE__` in the command and in variables.",
 		Value:   bundleFileField(func(s *Spec) *string { return &s.MainFile }),
 	},
 	{
@@ -84,7 +84,7 @@ var codeFields = []Field{
 		Label:   "Lock file",
 		Section: SectionCode,
 		Since:   validate.ReleaseA3110a68,
-		Help:    "Optional file in the bundle that lists the dependencies, such as `requirements.txt`.",
+		Help:    "Optional file in the code that lists the dependencies, such as `requirements.txt`.",
 		Value:   bundleFileField(func(s *Spec) *string { return &s.LockFile }),
 	},
 	{
@@ -109,9 +109,9 @@ var codeFields = []Field{
 		Section: SectionCode,
 		Since:   validate.ReleaseA3110a68,
 		Live:    true,
-		Help: "Files that select this runtime, one per line, such as `app.R` or `app.py import streamlit`; leave it " +
+		Help: "Files that select this template, one per line, such as `app.R` or `app.py import streamlit`; leave it " +
 			"empty to turn detection off.",
-		About: "Only templates have it. See [Runtimes](runtimes.md#detection-rules).",
+		About: "Only templates have it. See [Detection rules](runtimes.md#detection-rules).",
 		Value: longTextField(maxDetectionRule, func(s *Spec) *string { return &s.Detect }).area(4).rewritten(
 			func(rule string) (string, error) {
 				rule = notation.Newlines(rule)
@@ -124,18 +124,18 @@ var bundleDigest = regexp.MustCompile(`^sha256:[0-9a-f]{64}$`)
 
 func checkBundle(f validate.Result, name string, s *Spec) {
 	if s.Bundle != "" && !bundleDigest.MatchString(s.Bundle) {
-		f.Add(name, "Enter the digest of an uploaded bundle, or deploy a folder.")
+		f.Add(name, "Enter the digest of uploaded code, or deploy a folder.")
 	}
 }
 
 func checkBundlePath(f validate.Result, name string, s *Spec) {
 	if s.BundlePath == "" {
 		if s.Bundle != "" {
-			f.Add(name, "A bundle needs a mount path, such as /srv/app.")
+			f.Add(name, "Deployed code needs a mount path, such as /srv/app.")
 		}
 		return
 	}
-	checkPlace(f, name, "bundle", s.BundlePath, append([]string{DependenciesPath}, systemPaths...))
+	checkPlace(f, name, "code directory", s.BundlePath, append([]string{DependenciesPath}, systemPaths...))
 	// Copying the code there would overwrite the user's data.
 	var mounts []string
 	for _, v := range s.Volumes {

@@ -91,7 +91,7 @@ var ownPlaces = append([]string{"/etc"}, systemPaths...)
 
 func checkMountedData(f validate.Result, field string, s *Spec) {
 	if len(s.DataMounts) > MaxVolumes {
-		f.Add(field, msg.New("A container can have at most %d data mounts.", MaxVolumes))
+		f.Add(field, msg.New("An app can have at most %d data mounts.", MaxVolumes))
 		return
 	}
 	if len(s.Volumes) > MaxVolumes {

@@ -55,15 +55,15 @@ var Fields = append([]Field{
 	},
 	{
 		Name:     "container_port",
-		Label:    "Container port",
+		Label:    "App port",
 		Section:  SectionApp,
 		Required: true,
-		Help:     "Port on which the app listens inside the container.",
+		Help:     "Port on which the app listens inside its Docker container.",
 		Value:    intField(1, 65535, func(s *Spec) *int { return &s.Port }),
 	},
 	{
 		Name:    "container_path",
-		Label:   "Container path",
+		Label:   "App path",
 		Section: SectionAddress,
 		Help:    "Optional path that is appended to the app's URL when a user opens it.",
 		Value: textField(MaxPath, func(s *Spec) *string { return &s.Path }).then(func(s *Spec) {
@@ -91,7 +91,8 @@ var Fields = append([]Field{
 		Help:     "Time limit for each Docker operation.",
 		About: "It applies separately to creating, starting and removing the Docker container; stopping gets 10 more " +
 			"seconds. A pull times out only if it makes no progress for this long. After a timeout, the action fails " +
-			"and Kiosc removes any partly created container. If Docker does not respond at all, actions wait for it.",
+			"and Kiosc removes any partly created Docker container. If Docker does not respond at all, actions wait " +
+			"for it.",
 		Value: intField(1, MaxTimeout, func(s *Spec) *int { return &s.Timeout }).in(time.Second),
 	},
 	{
@@ -110,8 +111,8 @@ var Fields = append([]Field{
 		Section: SectionProgram,
 		Help: "Comma-separated names of the variables whose values are secret; leave a " +
 			"value as `<masked>` to keep it.",
-		HelpInTemplate: "Comma-separated names of secret variables, whose values are entered in each container and " +
-			"not stored in the template.",
+		HelpInTemplate: "Comma-separated names of secret variables, whose values are entered in each app and not " +
+			"stored in the template.",
 		About: "Secret values are stored encrypted. To remove a name from the list, also enter a new value for the " +
 			"variable.",
 		Value: secretKeysField(),
@@ -180,7 +181,7 @@ var Fields = append([]Field{
 			return &s.Constraints
 		}).area(2).normalized(normalizeConstraints).also(func(f validate.Result, name string, s *Spec) {
 			if len(s.Constraints) > MaxConstraints {
-				f.Add(name, msg.New("A container can have at most %d placement constraints.", MaxConstraints))
+				f.Add(name, msg.New("An app can have at most %d placement constraints.", MaxConstraints))
 			}
 			for _, text := range s.Constraints {
 				if _, err := ParseConstraint(text); err != nil {
@@ -255,8 +256,8 @@ var Fields = append([]Field{
 		Section: SectionStorage,
 		Help: "Persistent storage that survives stops and restarts, one name:path per line, such as " +
 			"`notebooks:/home/jovyan/work`.",
-		About: "Containers that use the same volume name share the volume and run on its Docker host. It is deleted " +
-			"with the last container that uses it.",
+		About: "Apps that use the same volume name share the volume and run on its Docker host. It is deleted with " +
+			"the last app that uses it.",
 		Value: volumesField().area(2),
 	},
 	{
@@ -311,7 +312,7 @@ var Fields = append([]Field{
 		Label:   "Protocol",
 		Section: SectionAddress,
 		Since:   3,
-		Help:    "Protocol that the app uses on the container port.",
+		Help:    "Protocol that the app uses on its port.",
 		About: "With `https`, Kiosc accepts any certificate, including a self-signed one, because the connection " +
 			"stays on the Docker host. Users always see Kiosc's certificate. `h2c` is for servers that support only " +
 			"HTTP/2 without TLS, such as gRPC servers; it does not support WebSockets.",
@@ -447,7 +448,7 @@ var Fields = append([]Field{
 		Since:          validate.ReleaseA3110a68,
 		Live:           true,
 		Help:           "Password or access token of the registry user; leave it empty to keep the stored one.",
-		HelpInTemplate: "A template does not store the password, so enter it in each container.",
+		HelpInTemplate: "A template does not store the password, so enter it in each app.",
 		About:          "It is stored encrypted and shown as `<masked>`.",
 		Value:          registryPasswordField(),
 	},

@@ -64,8 +64,7 @@ var instanceFields = []Field{
 		Since:   validate.Release090,
 		Help:    "Determines whether all users share the app, each user gets an instance, or small groups share one.",
 		About: "Use per-user instances for apps that serve one user at a time, such as R Shiny, or that have a " +
-			"single session, such as Jupyter. See [Instances](instances.md). Stop the container to change " +
-			"the mode.",
+			"single session, such as Jupyter. See [Instances](instances.md). Stop the app to change the mode.",
 		Value: choiceField("The instance mode must be shared, per user or seats.", []Option{
 			{string(Shared), "Shared by all users"},
 			{string(PerUser), "One instance per user"},

@@ -62,7 +62,7 @@ func labelsField() Value {
 		func(s *Spec) *map[string]string { return &s.Labels })
 	v.MaxText = MaxLabels * 2 * (validate.MaxLabel + 1)
 	v.check = func(f validate.Result, field string, s *Spec) {
-		validate.Labels(f, "A container", MaxLabels, s.Labels)
+		validate.Labels(f, "An app", MaxLabels, s.Labels)
 		for _, name := range slices.Sorted(maps.Keys(s.Labels)) {
 			if strings.ContainsAny(s.Labels[name], "\r\n") {
 				f.Add(field, msg.New("The value of the label %s cannot contain line breaks.", name))

@@ -160,7 +160,7 @@ func parametersField() Value {
 	v.normalize = normalizeParameters
 	v.check = func(f validate.Result, field string, s *Spec) {
 		if len(s.Parameters) > MaxParameters {
-			f.Add(field, msg.New("A container can have at most %d parameters.", MaxParameters))
+			f.Add(field, msg.New("An app can have at most %d parameters.", MaxParameters))
 			return
 		}
 		for _, name := range slices.Sorted(maps.Keys(s.Parameters)) {

@@ -42,8 +42,8 @@ type patternBudget struct{ size, classes, ranges int }
 
 // admit charges a parameter's pattern to the budget, or returns why the pattern cannot be used.
 func (b *patternBudget) admit(p *Parameter) (wrong msg.Text) {
-	tooComplex := msg.New("The pattern of the parameter %s is too complex. The container's patterns need fewer or "+
-		"smaller repetitions and Unicode classes.", p.Name)
+	tooComplex := msg.New("The pattern of the parameter %s is too complex. The app's patterns need fewer or smaller "+
+		"repetitions and Unicode classes.", p.Name)
 	classes, ranges := b.classes+strings.Count(p.pattern, `\p`)+strings.Count(p.pattern, `\P`), b.ranges
 	if caseFlag.MatchString(p.pattern) {
 		ranges += len(wideRange.FindAllStringIndex(p.pattern, -1))

@@ -172,7 +172,8 @@ func (s *Spec) Validate(level validate.FeatureLevel) error {
 func (s *Spec) ValidateTemplate(level validate.FeatureLevel) error {
 	f := validate.New(level)
 	if s.Bundle != "" {
-		f.Add(FieldBundle, "A template cannot hold code. Omit the bundle, and deploy a folder with the template.")
+		f.Add(FieldBundle, "A template cannot hold code. Omit the field \"bundle\", and deploy a folder with the "+
+			"template.")
 	}
 	if s.PackagesUpdated != "" {
 		f.Add(FieldPackagesUpdated, "A template has no installed packages. Omit this field.")

@@ -91,7 +91,7 @@ var systemPaths = []string{"/proc", "/sys", "/dev"}
 
 func checkVolumes(f validate.Result, field string, s *Spec) {
 	if len(s.Volumes) > MaxVolumes {
-		f.Add(field, msg.New("A container can have at most %d volumes.", MaxVolumes))
+		f.Add(field, msg.New("An app can have at most %d volumes.", MaxVolumes))
 	}
 	names, paths := make(map[string]bool), make(map[string]bool)
 	for _, v := range s.Volumes {
@@ -119,7 +119,7 @@ func checkPlace(f validate.Result, field string, thing msg.Text, at string, rese
 	inside := func(dir string) bool { return below(at, dir) }
 	switch {
 	case !strings.HasPrefix(at, "/"), path.Clean(at) != at, len(at) > MaxPath, strings.ContainsAny(at, ":\x00\r\n"):
-		f.Add(field, msg.New("A %s needs an absolute path in the container, such as /home/user/data.", thing))
+		f.Add(field, msg.New("A %s needs an absolute path in the Docker container, such as /home/user/data.", thing))
 	case at == "/" || slices.ContainsFunc(reserved, inside):
 		f.Add(field, msg.New("A %s cannot be mounted at %s. Choose another path.", thing, at))
 	}

@@ -120,7 +120,7 @@ func (tx *Tx) noteAccess(a Access, cont *Container) error {
 			Project:     cont.Project,
 			App:         "containers",
 			Name:        "container_access",
-			Description: msg.Key("open the app of {container}"),
+			Description: tx.worded("open app {container}").String(),
 			Objects:     []EventObject{{Label: "container", Name: cont.Spec.Title, Model: "Container", ID: cont.ID}},
 			Status:      EventOK,
 		}

@@ -134,7 +134,7 @@ func (f *FailedAccess) text(tx *Tx, cont *Container) (string, error) {
 		if f.Cause != "" {
 			return failed + ": " + f.Cause, nil
 		}
-		return failed + tx.logText(": nothing is listening on port %d in the container.", cont.Spec.Port), nil
+		return failed + tx.logText(": nothing is listening on port %d in the Docker container.", cont.Spec.Port), nil
 	case AppLate:
 		return failed + tx.logText(": the request timed out."), nil
 	case AppNoAnswer:

@@ -105,7 +105,7 @@ func (c *BundleStored) needs() FeatureLevel { return c.Bundle.needs() }
 func (c *BundleStored) apply(tx *Tx) (any, error) {
 	b := c.Bundle
 	if !(oci.Blob{Digest: b.ID}).Valid() || len(b.Parts) > MaxBundleParts {
-		return nil, fault.New(fault.Invalid, "The bundle has no valid ID, or too many parts.")
+		return nil, fault.New(fault.Invalid, "The uploaded code has no valid ID, or too many parts.")
 	}
 	if err := tx.CheckBundleRoom(b.Project, b.ID, b.Blobs()); err != nil {
 		return nil, err
@@ -127,8 +127,8 @@ func (tx *Tx) CheckBundleRoom(project, id string, blobs []oci.Blob) error {
 	}
 	if tx.raw(bucketBundles, key(project, id)) == nil &&
 		tx.count(bucketBundles, key(project, ""), MaxProjectBundles) >= MaxProjectBundles {
-		return fault.New(fault.Conflict, msg.New("This project has reached the limit of %d bundles. Unused bundles "+
-			"expire after a day.", MaxProjectBundles))
+		return fault.New(fault.Conflict, msg.New("This project has reached the limit of %d code uploads. Unused "+
+			"uploads expire after a day.", MaxProjectBundles))
 	}
 	return tx.checkImageQuota(project, blobs)
 }
@@ -160,8 +160,8 @@ func (tx *Tx) checkBundle(project string, s *spec.Spec) error {
 	}
 	b, ok, err := tx.Bundle(project, s.Bundle)
 	if err == nil && (!ok || b.Kind != CodeBundle) {
-		err = fault.Field("bundle", "This project has no such bundle, and cannot use the code of other projects. "+
-			"Omit the bundle, and deploy the folder to this project.")
+		err = fault.Field("bundle", "This project has no such code, and cannot use the code of other projects. Omit "+
+			"the field \"bundle\", and deploy the folder to this project.")
 	}
 	return err
 }

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"kiosc/cluster/fault"
+	"kiosc/cluster/msg"
 	"kiosc/cluster/spec"
 )
 
@@ -128,12 +129,18 @@ func (c *ContainerCreated) apply(tx *Tx) (any, error) {
 	return cont, err
 }
 
+// The messages of a duplicate title. The error's field has the text of the original Kiosc's REST API.
+const (
+	AppTitleTaken      msg.Text = "An app with this title already exists in this project."
+	TemplateTitleTaken msg.Text = "A template with this title already exists."
+)
+
 // titleTaken refuses a title that another container of the project has.
 func (c *Container) titleTaken(tx *Tx) error {
 	if id := tx.raw(bucketTitles, key(c.Project, c.Spec.Title)); id == nil || string(id) == c.ID {
 		return nil
 	}
-	return &fault.Error{Code: fault.Invalid, Message: "A container with this title already exists in this project.",
+	return &fault.Error{Code: fault.Invalid, Message: AppTitleTaken,
 		Fields: fault.Fields{"title": {"Container with this Project and Title already exists."}}}
 }
 

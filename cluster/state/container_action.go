@@ -53,7 +53,7 @@ type CoolingDown struct {
 func (c *ActionRequested) apply(tx *Tx) (any, error) {
 	w, ok, err := tx.Workload(c.Container)
 	if err != nil || !ok {
-		return nil, orNotFound(err, "There is no such container.")
+		return nil, orNotFound(err, "There is no such app.")
 	}
 	if err := c.checkVersions(tx, &w); err != nil {
 		return nil, err
@@ -145,7 +145,7 @@ func endAction(tx *Tx, t target, outcome EventStatus, at time.Time) error {
 		return nil
 	}
 	e := t.Event(eventID("end", s.ActionEvent), "container_task",
-		msg.New("%s container {container} %s", msg.Enum(s.Action), tx.storedText(actionEnds[outcome])), at)
+		tx.worded(msg.New("%s app {container} %s", msg.Enum(s.Action), tx.storedText(actionEnds[outcome]))), at)
 	e.User, e.Status, e.Of = s.ActionUser, outcome, s.ActionEvent
 	if tx.FeatureLevel() >= Level3 {
 		s.DoneEvent = s.ActionEvent

@@ -130,7 +130,7 @@ func (c *RetriesGivenUp) apply(tx *Tx) (any, error) {
 		Time:    c.At,
 		Level:   Severe,
 		Process: ProcessTask,
-		Text: tx.logText("Kiosc gave up after %d of %d retries. %s the container to try again.",
+		Text: tx.logText("Kiosc gave up after %d of %d retries. %s the app to try again.",
 			in.Status.Retries, in.Spec.MaxRetries, remedy),
 	}
 	return true, errors.Join(in.log(tx, line), in.save(tx), in.noticeFailure(tx, c.At))
@@ -148,7 +148,7 @@ type ContainersBusy struct {
 
 func (c *ContainersBusy) apply(tx *Tx) (any, error) {
 	if len(c.Containers) > MaxBusy {
-		return nil, fault.New(fault.Invalid, msg.New("A command can contain at most %d containers.", MaxBusy))
+		return nil, fault.New(fault.Invalid, msg.New("A command can contain at most %d apps.", MaxBusy))
 	}
 	for _, id := range c.Containers {
 		_, known, err := tx.Workload(id)

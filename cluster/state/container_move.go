@@ -26,13 +26,13 @@ type ContainerMoved struct {
 func (c *ContainerMoved) apply(tx *Tx) (any, error) {
 	cont, ok, err := tx.Container(c.Container)
 	if err != nil || !ok || cont.Project != c.From {
-		return nil, orNotFound(err, "This container does not exist.")
+		return nil, orNotFound(err, "This app does not exist.")
 	}
 	if err := tx.CheckRemovable(&cont); err != nil {
 		return nil, err
 	}
 	if cont.Status.Active() || cont.Status.Pending() {
-		return nil, fault.New(fault.Conflict, "Stop the container before you move it.")
+		return nil, fault.New(fault.Conflict, "Stop the app before you move it.")
 	}
 	if err := cont.checkMove(tx, c.To); err != nil {
 		return nil, err
@@ -46,7 +46,7 @@ func (c *ContainerMoved) apply(tx *Tx) (any, error) {
 	}
 	if tx.count(bucketPools, key(cont.ID, ""), 1) > 0 {
 		return nil, fault.New(fault.Conflict,
-			"The container still has instances. Stop it, wait until they are removed, and try again.")
+			"The app still has instances. Stop it, wait until they are removed, and try again.")
 	}
 	if err := cont.leaveDrafts(tx, c.To); err != nil {
 		return nil, err
@@ -73,11 +73,11 @@ func (c *Container) checkMove(tx *Tx, to string) error {
 	case err != nil || !ok || project.Type != TypeProject:
 		return orElse(err, fault.Field("project", "Select a project."))
 	case to == c.Project:
-		return fault.New(fault.Conflict, "The container is already in this project.")
+		return fault.New(fault.Conflict, "The app is already in this project.")
 	case project.Deleting:
 		return fault.New(fault.Conflict, "The project is being deleted.")
 	case tx.raw(bucketTitles, key(to, c.Spec.Title)) != nil:
-		return fault.New(fault.Conflict, msg.New("%s already has a container with this title. Rename one of them.",
+		return fault.New(fault.Conflict, msg.New("%s already has an app with this title. Rename one of them.",
 			project.Title))
 	}
 	_, pushedHere, errHere := tx.PushedImage(c.Project, c.Spec.Image())

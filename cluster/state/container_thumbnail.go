@@ -37,7 +37,7 @@ type PictureSet struct {
 func (c *PictureSet) apply(tx *Tx) (any, error) {
 	cont, ok, err := tx.Container(c.Container)
 	if err != nil || !ok {
-		return nil, orNotFound(err, "There is no such container.")
+		return nil, orNotFound(err, "There is no such app.")
 	}
 	at, data := []byte(cont.ID), c.Picture.Data
 	if len(data) == 0 {

@@ -43,7 +43,7 @@ func (c *ContainerUpdated) needs() FeatureLevel {
 func (c *ContainerUpdated) apply(tx *Tx) (any, error) {
 	before, ok, err := tx.Container(c.Container)
 	if err != nil || !ok {
-		return nil, orNotFound(err, "There is no such container.")
+		return nil, orNotFound(err, "There is no such app.")
 	}
 	if err := c.check(tx, &before); err != nil {
 		return nil, err
@@ -103,16 +103,16 @@ func (c *ContainerUpdated) check(tx *Tx, before *Container) error {
 	}
 	switch {
 	case !before.ModifiedAt.Equal(c.Seen):
-		return fault.New(fault.Conflict, "Someone else has changed this container since you opened it. Reload it and "+
-			"make your changes again.")
+		return fault.New(fault.Conflict, "Someone else has changed this app since you opened it. Reload it and make "+
+			"your changes again.")
 	case before.Status.deleting():
-		return fault.New(fault.Conflict, "This container is being deleted.")
+		return fault.New(fault.Conflict, "This app is being deleted.")
 	}
 	return nil
 }
 
 // ErrNoRevision reports a revision that never existed or has been pruned.
-var ErrNoRevision = fault.New(fault.NotFound, "This revision does not exist. Choose one from the container's history.")
+var ErrNoRevision = fault.New(fault.NotFound, "This revision does not exist. Choose one of the app's revisions.")
 
 // pinnedImage returns Status.Pinned after the update. Changing the image name or the pull policy releases a pin.
 func (c *ContainerUpdated) pinnedImage(tx *Tx, before *Container) (pinned UsedImage, err error) {
@@ -161,7 +161,7 @@ func (c *ContainerUpdated) changeMode(tx *Tx, before, cont *Container) error {
 		if before.Spec.Instances == cont.Spec.Instances {
 			field = "replicas"
 		}
-		return fault.Field(field, "Stop the container before you change its instance mode.")
+		return fault.Field(field, "Stop the app before you change its instance mode.")
 	}
 	return errors.Join(scalerOf(cont, &before.Spec).leave(tx, c.User, c.Time), cont.scaler().enter(tx))
 }

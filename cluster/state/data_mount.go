@@ -233,9 +233,8 @@ func (tx *Tx) checkUnnamed(name string, force bool, loses func(project string) b
 	if more := len(namers) - shownNamers; more > 0 {
 		titles = append(titles, msg.New("and %d more", more))
 	}
-	return fault.New(fault.Conflict, msg.New("The data mount \"%s\" is used by these containers: %s. Remove it from "+
-		"them first, or force the removal. If you force it, running containers keep running but cannot be started "+
-		"again.", name,
+	return fault.New(fault.Conflict, msg.New("The data mount \"%s\" is used by these apps: %s. Remove it from them "+
+		"first, or force the removal. If you force it, running apps keep running but cannot be started again.", name,
 		msg.Join(", ", titles...)))
 }
 

@@ -62,8 +62,8 @@ func TestDataMounts_AreForThoseWhoWereGivenThem(t *testing.T) {
 	for _, taking := range []state.Command{&state.DataMountTaken{Name: "genomes", Project: "p1"},
 		&state.DataMountRemoved{Name: "genomes"}} {
 		require.Equal(t, fault.Conflict, fault.CodeOf(f.apply(taking).Err))
-		require.Contains(t, f.sentence(taking), "The data mount \"genomes\" is used by these containers: Mice / App "+
-			"c1. Remove it from them first")
+		require.Contains(t, f.sentence(taking), "The data mount \"genomes\" is used by these apps: Mice / App c1. "+
+			"Remove it from them first")
 	}
 	f.must(&state.DataMountTaken{Name: "genomes", Project: "p1", Force: true})
 	c, _ := f.container("c1")
@@ -193,8 +193,9 @@ func TestDataMounts_AreOnHostsByNamesAndConditions(t *testing.T) {
 
 func TestDataMounts_InADefinition(t *testing.T) {
 	for text, wrong := range map[string]string{
-		"genomes":                 "Enter each data mount as name:path, such as genomes:/data/genomes.",
-		"genomes:data":            "A data mount needs an absolute path in the container, such as /home/user/data.",
+		"genomes": "Enter each data mount as name:path, such as genomes:/data/genomes.",
+		"genomes:data": "A data mount needs an absolute path in the Docker container, such as " +
+			"/home/user/data.",
 		"genomes:/etc":            "A data mount cannot be mounted at /etc. Choose another path.",
 		"genomes:/proc/1":         "A data mount cannot be mounted at /proc/1. Choose another path.",
 		"genomes/../etc:/data":    `The folder "../etc" is not valid`,

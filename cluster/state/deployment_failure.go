@@ -23,13 +23,13 @@ func (c *Container) failDeployment(tx *Tx, instance string, reason msg.Text, at 
 	}
 	d.Outcome, d.Instance, d.Reason, d.DecidedAt = OutcomePending, instance, reason, at
 	// The event omits the reason, which is only for those who may read the log.
-	event := msg.New("deployment of revision %d of container {container} failed", d.Revision)
+	event := msg.New("deployment of revision %d of app {container} failed", d.Revision)
 	if p := d.Previous; p != nil && p.Revision != c.Revision {
-		event = msg.New("deployment of revision %d of container {container} failed; revision %d is restored",
+		event = msg.New("deployment of revision %d of app {container} failed; revision %d is restored",
 			d.Revision, p.Revision)
 	}
 	line := "The deployment of revision " + strconv.FormatUint(d.Revision, 10) + " failed. " + reason.String()
-	if err := c.recordOutcome(tx, Severe, EventFailed, event, line, at); err != nil {
+	if err := c.recordOutcome(tx, Severe, EventFailed, tx.worded(event), line, at); err != nil {
 		return err
 	}
 	if instance != c.ID || c.primaryIntact() {

@@ -307,7 +307,7 @@ func TestDeployment_FailureRestoresThePreviousRevision(t *testing.T) {
 			require.True(t, history[0].Automatic && history[1].Failed && !history[2].Failed)
 			require.True(t, slices.ContainsFunc(s.events(), func(e state.Event) bool {
 				return strings.Contains(e.Description,
-					fmt.Sprintf("revision %d of container {container} failed", deployed.Revision))
+					fmt.Sprintf("revision %d of app {container} failed", deployed.Revision))
 			}))
 		}
 		require.Empty(t, s.notices("u1"))

@@ -38,7 +38,7 @@ func (tx *Tx) DueDeployments(at time.Time) (ids []string, _ error) {
 			return nil, err
 		}
 		d := &c.Deployment
-		failed := slices.ContainsFunc(trials, func(in Instance) bool { return in.trialFailure(at) != "" })
+		failed := slices.ContainsFunc(trials, func(in Instance) bool { return in.trialFailure(tx, at) != "" })
 		if d.expired(at) || c.Status.Action == Delete || d.Phase == phaseTrial && failed {
 			ids = append(ids, c.ID)
 		}
@@ -83,7 +83,7 @@ func (c *Container) judgeTrial(tx *Tx, at time.Time) error {
 		return errors.Join(err, c.save(tx))
 	}
 	for _, in := range trials {
-		if reason := in.trialFailure(at); reason != "" {
+		if reason := in.trialFailure(tx, at); reason != "" {
 			return c.failDeployment(tx, in.ID, reason, at)
 		}
 	}
@@ -105,7 +105,7 @@ const errTrialDeleted msg.Text = "The new instance was deleted before it respond
 
 // trialFailure returns why a trial instance has failed, if it has. Waiting for a host, pulling and installing belong to
 // the pending start, and have no deadline here.
-func (in *Instance) trialFailure(at time.Time) msg.Text {
+func (in *Instance) trialFailure(tx *Tx, at time.Time) msg.Text {
 	status := 0
 	if in.Closed != nil {
 		status = in.Closed.Status
@@ -129,7 +129,7 @@ func (in *Instance) trialFailure(at time.Time) msg.Text {
 		return ""
 	case in.Closed != nil:
 		_, cause := in.Closed.Diagnosis()
-		return msg.New("The app has not responded for %d minutes: %s", int(answerPatience.Minutes()), cause)
+		return msg.New("The app has not responded for %d minutes: %s", int(answerPatience.Minutes()), tx.worded(cause))
 	}
 	return msg.New("The app has not responded at its heartbeat URL for %d minutes.", int(answerPatience.Minutes()))
 }
@@ -164,7 +164,7 @@ func (c *Container) succeed(tx *Tx, first *Instance, at time.Time) error {
 		c.Primary.Trial = false
 	}
 	return errors.Join(err, c.clearFailed(tx), c.recordOutcome(tx, Info, EventOK,
-		msg.New("deployment of revision %d of container {container} succeeded", d.Revision),
+		tx.worded(msg.New("deployment of revision %d of app {container} succeeded", d.Revision)),
 		"Revision "+strconv.FormatUint(d.Revision, 10)+" responds and is now serving.", at), c.save(tx))
 }
 
@@ -220,7 +220,7 @@ func (c *Container) watchProbation(tx *Tx, at time.Time) error {
 		d.conclude()
 		return errors.Join(c.pruneRevisions(tx), c.save(tx))
 	case in.Status.Differs():
-		return c.failDeployment(tx, in.ID, in.trialFailure(at), at)
+		return c.failDeployment(tx, in.ID, in.trialFailure(tx, at), at)
 	}
 	return nil
 }

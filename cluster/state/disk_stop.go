@@ -51,7 +51,7 @@ func (in *Instance) stopForDisk(tx *Tx, reason msg.Text, discard bool, at time.T
 	in.goal(Stop, "", at)
 	in.Status.Retries, in.DiskStop = 0, &DiskStop{Generation: in.Status.Generation, Reason: reason, Discard: discard}
 	e := in.Event(eventID("disk", in.ID, strconv.FormatUint(in.Status.Generation, 10), at.Format(time.RFC3339Nano)),
-		"container_disk_stop", msg.New("stop container {container} because of its disk usage. %s", reason), at)
+		"container_disk_stop", tx.worded(msg.New("stop app {container} because of its disk usage. %s", reason)), at)
 	e.Status = EventOK
 	line := LogEntry{Time: at, Level: Severe, Process: ProcessTask, Text: reason.String()}
 	return errors.Join(tx.record(e), in.log(tx, line), in.execute(tx, false))

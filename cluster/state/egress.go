@@ -98,7 +98,7 @@ func (c *SiteNetworkChanged) apply(tx *Tx) (any, error) {
 
 // ErrCategoryEgress refuses an egress policy for a category.
 var ErrCategoryEgress = fault.Field("egress", "Egress policies apply only to projects, because categories have no "+
-	"containers.")
+	"apps.")
 
 // EgressChanged changes a project's egress settings. Applied, it returns whether anything changed.
 type EgressChanged struct {

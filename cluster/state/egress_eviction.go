@@ -55,6 +55,7 @@ func (c *InstanceEvicted) apply(tx *Tx) (any, error) {
 		return false, err
 	}
 	action, text := c.outcome(&in)
+	text = tx.worded(text)
 	repeated := in.Status.Action == action && in.Status.ActionUser == ""
 	in.goal(action, "", c.At)
 	in.Status.Retries = 0
@@ -64,7 +65,7 @@ func (c *InstanceEvicted) apply(tx *Tx) (any, error) {
 	}
 	e := in.Event(eventID("evicted", in.ID, strconv.FormatUint(in.Status.Generation, 10),
 		c.At.Format(time.RFC3339Nano)), "container_evicted",
-		msg.New("evict container {container} from its Docker host. %s", text), c.At)
+		tx.worded(msg.New("evict app {container} from its Docker host. %s", text)), c.At)
 	e.Status = EventOK
 	if action == Stop {
 		err = tx.notifyProject(in.notice(NoticeAppStopped, text, c.At))
@@ -77,7 +78,7 @@ func (c *InstanceEvicted) outcome(in *Instance) (Action, msg.Text) {
 	case in.InPool() && in.ending():
 		return Delete, msg.New("The instance has been replaced and is being removed early. %s", c.Reason)
 	case c.Move || in.Interchangeable():
-		return Move, msg.New("The container is moving to another Docker host. %s", c.Reason)
+		return Move, msg.New("The app is moving to another Docker host. %s", c.Reason)
 	}
-	return Stop, msg.New("The container was stopped, and its volumes are kept. %s", c.Reason)
+	return Stop, msg.New("The app was stopped, and its volumes are kept. %s", c.Reason)
 }

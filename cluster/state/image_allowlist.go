@@ -108,8 +108,8 @@ func (tx *Tx) checkStart(container, project string, s *spec.Spec, status *Status
 	if allowed {
 		return tx.checkPushedStart(project, s, status)
 	}
-	return fault.New(fault.Conflict, msg.New("The container cannot start, because the image %s is no longer allowed "+
-		"on this site. Choose another image, or ask an administrator to allow it.", fullImage(s.Image())))
+	return fault.New(fault.Conflict, tx.worded(msg.New("The app cannot start, because the image %s is no longer "+
+		"allowed on this site. Choose another image, or ask an administrator to allow it.", fullImage(s.Image()))))
 }
 
 // fullImage is the form of an image's name in which patterns are compared with it: with registry, and with a tag or

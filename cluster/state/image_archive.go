@@ -220,7 +220,7 @@ func (c *ImageRemoved) apply(tx *Tx) (any, error) {
 
 func errImageInUse(container string) error {
 	return fault.New(fault.Conflict,
-		msg.New("The container %s uses this image. Delete the container or change its image first.", container))
+		msg.New("The app %s uses this image. Delete the app or change its image first.", container))
 }
 
 func (i *ArchivedImage) remove(tx *Tx, at time.Time) error {

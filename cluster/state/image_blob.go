@@ -294,8 +294,8 @@ func (tx *Tx) checkImageQuota(project string, blobs []oci.Blob) error {
 			why = msg.New("A push can add up to %s, unless an administrator sets an image quota for the project.",
 				msg.Bytes(int64(maxUnfinishedBytes)))
 		case more > 0 && q.ImageBytes != nil && used+more > *q.ImageBytes:
-			why = msg.New("The image quota of %s is exceeded: this adds %s, and images and bundles use %s of %s. "+
-				"Remove an image or an app, or ask an administrator for more.", of.whose, msg.Bytes(more),
+			why = msg.New("The image quota of %s is exceeded: this adds %s, and images and code use %s of %s. Remove "+
+				"an image or an app, or ask an administrator for more.", of.whose, msg.Bytes(more),
 				msg.Bytes(used), msg.Bytes(*q.ImageBytes))
 		default:
 			continue

@@ -105,8 +105,8 @@ func (tx *Tx) checkPushedStart(project string, s *spec.Spec, status *Status) err
 	if forbidden, err := tx.NeedsForbiddenPush(project, s, status); err != nil || !forbidden {
 		return err
 	}
-	return fault.New(fault.Conflict, msg.New("The container cannot start, because its image %s was pushed or "+
-		"imported, and this site allows no pushed images. Ask an administrator to allow them.", s.Image()))
+	return fault.New(fault.Conflict, msg.New("The app cannot start, because its image %s was pushed or imported, and "+
+		"this site allows no pushed images. Ask an administrator to allow them.", s.Image()))
 }
 
 // rememberRemoved keeps the IDs of removed pushed images while a container refers to them, because a rollback can

@@ -84,7 +84,7 @@ func (in *Instance) noteImage(tx *Tx, r *ContainerReported) error {
 	}
 	from, to := before.String(), in.Status.Used.String()
 	e := in.Event(eventID("image", in.ID, r.DockerID, r.Time.Format(time.RFC3339Nano)), "container_image",
-		msg.New("image of container {container} changed from %s to %s", from, to), r.Time)
+		tx.worded(msg.New("image of app {container} changed from %s to %s", from, to)), r.Time)
 	e.User = in.Status.ActionUser
 	if err := tx.record(e); err != nil {
 		return err

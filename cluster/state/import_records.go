@@ -279,7 +279,7 @@ func (r *importRun) token(in *Token) error {
 
 func (r *importRun) log(in *ImportedLog) error {
 	if _, ok, err := r.tx.Container(in.Container); err != nil || !ok {
-		return orNotFound(err, "The container does not exist.")
+		return orNotFound(err, "The app does not exist.")
 	}
 	meta, err := r.tx.LogMeta(in.Container)
 	if err != nil {

@@ -111,7 +111,7 @@ var diagnoses = []struct {
 	}},
 	{regexp.MustCompile(`oom-killed|minimum memory limit`), Diagnosis{
 		Cause:  "Out of memory",
-		Remedy: "The memory limit is too low to start the container. Raise it.",
+		Remedy: "The memory limit is too low to start the app. Raise it.",
 		Field:  "memory_limit",
 	}},
 	{regexp.MustCompile(`nfs export`), Diagnosis{

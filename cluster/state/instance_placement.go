@@ -140,7 +140,7 @@ func (c *ContainerLost) apply(tx *Tx) (any, error) {
 		if allowed, err := tx.volumesAllow(&in, c.To); err != nil || !allowed {
 			return nil, err
 		}
-		lost += tx.logText(" The container is restarting on %s.", to.Name)
+		lost += tx.logText(" The app is restarting on %s.", to.Name)
 		in.unplace()
 		in.Node = c.To
 		in.Placement++
@@ -180,7 +180,7 @@ func (c *ContainerMoveRequested) apply(tx *Tx) (any, error) {
 	}
 	in.goal(Move, "", c.At)
 	err = in.log(tx, LogEntry{Time: c.At, Process: ProcessTask,
-		Text: tx.logText("The Docker host %s is being drained. The container is moving to another host.", node.Name)})
+		Text: tx.logText("The Docker host %s is being drained. The app is moving to another host.", node.Name)})
 	if err != nil {
 		return nil, err
 	}

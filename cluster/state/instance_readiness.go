@@ -61,17 +61,18 @@ func (p *ClosedPort) Diagnosis() (label, cause msg.Text) {
 		return "No response", msg.New("it listens on port %s, but sends no HTTP response. Check the port and the "+
 			"protocol.", port)
 	case len(here) > 0:
-		return label, msg.New("it listens only on %s, which is unreachable from outside the container. Configure it "+
-			"to listen on 0.0.0.0.", strings.Join(here, ", "))
+		return label, msg.New("it listens only on %s, which is unreachable from outside its Docker container. "+
+			"Configure it to listen on 0.0.0.0.", strings.Join(here, ", "))
 	case len(open) > 0:
 		ports := strings.Join(open, ", ")
 		return msg.New("Listens on port %s, not %s", ports, port),
-			msg.New("it listens on port %s, not %s. Change the container port, or the port in the app.", ports, port)
+			msg.New("it listens on port %s, not %s. Change the app port in the settings, or the port in the "+
+				"code.", ports, port)
 	case len(hidden) > 0:
 		return label, msg.New("it listens only on %s. Configure it to listen on port %s of all interfaces (0.0.0.0).",
 			strings.Join(hidden, ", "), port)
 	}
-	return label, msg.New("nothing is listening on port %s in the container.", port)
+	return label, msg.New("nothing is listening on port %s in the Docker container.", port)
 }
 
 // continues reports whether a report is about the process that already runs.

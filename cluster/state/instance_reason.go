@@ -17,18 +17,18 @@ func (o *OutOfMemory) text() msg.Text {
 	limit, peak := memoryText(float64(o.Limit)), memoryText(float64(o.Peak))
 	switch {
 	case o.Limit > 0 && o.Peak > 0:
-		return msg.New("The app ran out of memory and was killed. Its limit is %s, and its last measured peak was "+
-			"%s. Raise the container's memory limit, or reduce the app's memory usage.", limit, peak)
+		return msg.New("The app ran out of memory and was killed. Its limit is %s, and its last measured peak was %s. "+
+			"Raise the app's memory limit, or reduce its memory usage.", limit, peak)
 	case o.Limit > 0:
-		return msg.New("The app ran out of memory and was killed. Its limit is %s. Raise the container's memory "+
-			"limit, or reduce the app's memory usage.", limit)
+		return msg.New("The app ran out of memory and was killed. Its limit is %s. Raise the app's memory limit, or "+
+			"reduce its memory usage.", limit)
 	case o.Peak > 0:
 		return msg.New("The app ran out of memory and was killed. It has no limit, but its Docker host had no free "+
-			"memory. Its last measured peak was %s. Set a memory reservation for the container, or reduce the app's "+
-			"memory usage.", peak)
+			"memory. Its last measured peak was %s. Set a memory reservation for the app, or reduce its memory "+
+			"usage.", peak)
 	}
 	return "The app ran out of memory and was killed. It has no limit, but its Docker host had no free memory. Set a " +
-		"memory reservation for the container, or reduce the app's memory usage."
+		"memory reservation for the app, or reduce its memory usage."
 }
 
 // memoryText is for texts that are part of the state: all managers have to write the same, whatever their version has

@@ -2,6 +2,7 @@ package state_test
 
 import (
 	"fmt"
+	"strings"
 	"testing"
 	"time"
 
@@ -37,22 +38,24 @@ func TestWhyAContainerFailed(t *testing.T) {
 		"by itself": {&ended, "The app terminated with exit code 137.",
 			"The process in the container ended with exit code 137."},
 		"at once": {&early,
-			"The app ran out of memory and was killed. Its limit is 64 MiB. Raise the container's memory limit, or " +
-				"reduce the app's memory usage.",
+			"The app ran out of memory and was killed. Its limit is 64 MiB. Raise the app's memory limit, or reduce " +
+				"its memory usage.",
 			"The app ran out of memory and was ended: its limit is 64 MiB. Raise the memory limit of the container, " +
 				"or have the app use less."},
 		"at its limit": {of(64*mib, 61*mib+mib/2),
 			"The app ran out of memory and was killed. Its limit is 64 MiB, and its last measured peak was 61.5 MiB. " +
-				"Raise the container's memory limit, or reduce the app's memory usage.",
+				"Raise the app's memory limit, or reduce its memory usage.",
 			"The app ran out of memory and was ended: its limit is 64 MiB; it was last seen to use up to 61.5 MiB. " +
 				"Raise the memory limit of the container, or have the app use less."},
 		"on a full host": {of(0, 0),
 			"The app ran out of memory and was killed. It has no limit, but its Docker host had no free memory. Set " +
-				"a memory reservation for the container, or reduce the app's memory usage.",
+				"a memory reservation for the app, or reduce its memory usage.",
 			"The app ran out of memory and was ended: it has no limit, and its Docker host had no memory left. " +
 				"Reserve memory for the container, or have the app use less."},
 	} {
-		for level, want := range map[state.FeatureLevel]string{3: c.released, 6: c.want} {
+		atLevel6 := strings.NewReplacer("the app's memory limit", "the container's memory limit", "for the app",
+			"for the container", "reduce its", "reduce the app's").Replace(c.want)
+		for level, want := range map[state.FeatureLevel]string{3: c.released, 6: atLevel6, 7: c.want} {
 			t.Run(fmt.Sprint(name, " at level ", level), func(t *testing.T) {
 				f := newFixture(t)
 				f.must(&state.FeatureLevelReached{Level: level})

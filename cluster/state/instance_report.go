@@ -146,7 +146,7 @@ func (c *ContainerReported) applyObserved(tx *Tx, in *Instance) error {
 	next := c.State
 	line := LogEntry{Time: c.Time, Level: Warning, Process: ProcessTask}
 	if c.Interrupted && next == Exited && in.wasRunning(c.Time) {
-		line.Text = tx.logText("The container exited because Docker or its host was restarted. Restarting it.")
+		line.Text = tx.logText("The app exited because Docker or its host was restarted. Restarting it.")
 		if len(c.Lines) > 0 && tx.FeatureLevel() >= ReleaseA3110a68 { // the agent has stopped it, and says why
 			line.Text = c.Lines[0].Text
 		}
@@ -166,7 +166,7 @@ func (c *ContainerReported) applyObserved(tx *Tx, in *Instance) error {
 	case next == Exited:
 		reason = c.ended(false)
 	}
-	reason = tx.storedText(reason)
+	reason = tx.storedText(tx.worded(reason))
 	differed := in.Status.Differs()
 	in.observe(tx, c, next)
 	if err := in.noteSuspension(tx, c); err != nil {
@@ -209,7 +209,7 @@ func (in *Instance) tellFailure(tx *Tx, r *ContainerReported) error {
 		return nil
 	}
 	e := in.Event(eventID("failed", in.ID, r.DockerID, r.Time.Format(time.RFC3339Nano)), "container_failed",
-		msg.New("container {container} has failed. %s", msg.Stored(in.Status.Reason, in.Status.ReasonMsg)), r.Time)
+		tx.worded(msg.New("app {container} has failed. %s", msg.Stored(in.Status.Reason, in.Status.ReasonMsg))), r.Time)
 	e.Status = EventFailed
 	if r.State == Exited && in.Status.State == Failed {
 		e.Of = in.Status.DoneEvent

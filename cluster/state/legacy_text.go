@@ -18,8 +18,11 @@ func (tx *Tx) storedText(text msg.Text) msg.Text {
 
 // logText is storedText for a line of a container's log, which is never translated.
 func (tx *Tx) logText(format string, args ...any) string {
+	if tx.FeatureLevel() < Level7 {
+		format = level6Key(format)
+	}
 	if tx.FeatureLevel() < ReleaseA3110a68 {
-		return fmt.Sprintf(releasedEnglish{}.Key(format), args...)
+		format = releasedEnglish{}.Key(format)
 	}
 	return fmt.Sprintf(format, args...)
 }
@@ -40,7 +43,8 @@ func (r releasedEnglish) Format(key string, args []string) string {
 	return r.English.Format(r.Key(key), args)
 }
 
-// releasedTexts lists the stored texts that were reworded at level 6. Both wordings take the same arguments.
+// releasedTexts lists the stored texts that were reworded at level 6. Both wordings take the same arguments. If a text
+// was reworded again, current is its entry in level6Texts.
 var releasedTexts = []struct{ current, released string }{
 	// Container logs
 	{": nothing is listening on port %d in the container.", ": nothing listens on port %d in the container."},

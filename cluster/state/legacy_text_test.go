@@ -6,6 +6,7 @@ import (
 	"go/token"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strconv"
 	"strings"
 	"testing"
@@ -20,7 +21,7 @@ func TestReleasedTexts_MatchTheSource(t *testing.T) {
 	require.NoError(t, err)
 	used := make(map[string]bool)
 	for _, name := range files {
-		if name == "legacy_text.go" || strings.HasSuffix(name, "_test.go") {
+		if strings.HasPrefix(name, "legacy_text") || strings.HasSuffix(name, "_test.go") {
 			continue
 		}
 		file, err := parser.ParseFile(token.NewFileSet(), name, nil, parser.SkipObjectResolution)
@@ -30,8 +31,9 @@ func TestReleasedTexts_MatchTheSource(t *testing.T) {
 		}
 	}
 	verbs := regexp.MustCompile(`%.`)
-	for _, text := range releasedTexts {
-		assert.True(t, used[text.current], "no code has the text %q; update its row in releasedTexts", text.current)
+	for _, text := range slices.Concat(level6Texts, releasedTexts) {
+		assert.True(t, used[text.current], "no code has the text %q; update its row", text.current)
+		used[text.released] = true
 		assert.Equal(t, verbs.FindAllString(text.released, -1), verbs.FindAllString(text.current, -1), text.current)
 	}
 }

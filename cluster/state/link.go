@@ -85,10 +85,10 @@ func (c *LinkCreated) apply(tx *Tx) (any, error) {
 	l := &c.Link
 	of, ok, err := tx.Container(l.Container)
 	if err != nil || !ok {
-		return nil, orNotFound(err, "There is no such container.")
+		return nil, orNotFound(err, "There is no such app.")
 	}
 	if of.Status.Pending() && of.Status.Action == Delete {
-		return nil, fault.New(fault.Conflict, "The container is being deleted.")
+		return nil, fault.New(fault.Conflict, "The app is being deleted.")
 	}
 	if l.Public {
 		return nil, l.makePublic(tx, &of)
@@ -117,7 +117,7 @@ func (c *LinkCreated) apply(tx *Tx) (any, error) {
 		return nil, err
 	}
 	if living >= MaxLinks {
-		return nil, fault.New(fault.TooMany, msg.New("The container has reached the limit of %d links. Revoke some "+
+		return nil, fault.New(fault.TooMany, msg.New("The app has reached the limit of %d links. Revoke some "+
 			"first.", MaxLinks))
 	}
 	return nil, l.store(tx)

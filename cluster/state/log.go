@@ -201,7 +201,7 @@ type LogOutcome struct {
 func (c *LogAppended) apply(tx *Tx) (any, error) {
 	cont, ok, err := tx.layout().addressed(c.Container)
 	if err != nil || !ok || cont.Node != c.Node {
-		return nil, orNotFound(err, "There is no such container on this node.")
+		return nil, orNotFound(err, "There is no such app on this node.")
 	}
 	meta, err := tx.LogMeta(c.Container)
 	if err != nil {

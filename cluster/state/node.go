@@ -401,11 +401,11 @@ func (c *NodeRemoved) release(tx *Tx, n Node) error {
 		return err
 	}
 	if usage.Active > 0 && !c.Force && n.Availability == Draining {
-		return fault.New(fault.Conflict, msg.New("The node %s is still draining: %d of its containers have not moved "+
+		return fault.New(fault.Conflict, msg.New("The node %s is still draining: %d of its instances have not moved "+
 			"yet. Run \"kiosc node drain %s\" to wait for them, or use --force.", n.Name, usage.Active, n.Name))
 	}
 	if usage.Active > 0 && !c.Force {
-		return fault.New(fault.Conflict, msg.New("The node %s has running containers. Run \"kiosc node drain %s\" "+
+		return fault.New(fault.Conflict, msg.New("The node %s has running instances. Run \"kiosc node drain %s\" "+
 			"first, or use --force.", n.Name, n.Name))
 	}
 	mine, err := tx.InstancesOn(n.ID)

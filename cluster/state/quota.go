@@ -84,8 +84,7 @@ func (c *QuotaSet) apply(tx *Tx) (any, error) {
 		return nil, orNotFound(err, "There is no such project.")
 	}
 	if p.Type != TypeProject {
-		return nil, fault.New(fault.Invalid, "Quotas apply only to projects, because categories have no containers "+
-			"or files.")
+		return nil, fault.New(fault.Invalid, "Quotas apply only to projects, because categories have no apps or files.")
 	}
 	return c.Quota, tx.put(bucketQuotas, []byte(c.Project), c.Quota)
 }
@@ -175,7 +174,7 @@ func (tx *Tx) checkQuota(project string, before, after Used) error {
 		if err != nil {
 			return err
 		}
-		if err := q.check(used, more, after, of.whose); err != nil {
+		if err := q.check(tx, used, more, after, of.whose); err != nil {
 			return err
 		}
 	}
@@ -196,39 +195,38 @@ func (tx *Tx) checkStillCounted(project string, before, after *spec.Spec) error 
 	case err != nil:
 		return err
 	case dropsCPUs && cmp.Or(own.MilliCPUs, site.MilliCPUs) != nil:
-		return fault.New(fault.Conflict, "A CPU quota applies, so a running container must keep a CPU limit or "+
-			"reservation.")
+		return fault.New(fault.Conflict, "A CPU quota applies, so a running app must keep a CPU limit or reservation.")
 	case dropsMemory && cmp.Or(own.MemoryBytes, site.MemoryBytes) != nil:
-		return fault.New(fault.Conflict, "A memory quota applies, so a running container must keep a memory limit or "+
+		return fault.New(fault.Conflict, "A memory quota applies, so a running app must keep a memory limit or "+
 			"reservation.")
 	}
 	return nil
 }
 
 // check refuses more where used is up. whole is what the container has then.
-func (q Quota) check(used, more, whole Used, whose msg.Text) error {
-	const remedy = "Stop an unused container, or ask an administrator to raise the quota."
+func (q Quota) check(tx *Tx, used, more, whole Used, whose msg.Text) error {
+	remedy := tx.worded("Stop an unused app, or ask an administrator to raise the quota.")
 	switch {
 	case q.Running != nil && more.Running > 0 && used.Running+more.Running > *q.Running:
-		return fault.New(fault.Conflict, msg.New("The container quota of %s is reached: %s of %s containers are "+
-			"running or starting. %s",
-			whose, amount(used.Running), amount(*q.Running), msg.Text(remedy)))
+		return fault.New(fault.Conflict, tx.worded(msg.New("The instance quota of %s is reached: %s of %s instances "+
+			"are running or starting. %s",
+			whose, amount(used.Running), amount(*q.Running), remedy)))
 	case q.MilliCPUs != nil && whole.MilliCPUs == 0:
-		return fault.New(fault.Conflict, msg.New(
-			"A CPU quota applies to %s. Set a CPU limit or reservation for the container, then start it.", whose))
+		return fault.New(fault.Conflict, tx.worded(msg.New(
+			"A CPU quota applies to %s. Set a CPU limit or reservation for the app, then start it.", whose)))
 	case q.MilliCPUs != nil && more.MilliCPUs > 0 && used.MilliCPUs+more.MilliCPUs > *q.MilliCPUs:
 		return fault.New(fault.Conflict, msg.New("The CPU quota of %s does not allow %s more CPUs: %s of %s are in "+
 			"use. %s",
 			whose, spec.FormatCPUs(more.MilliCPUs), spec.FormatCPUs(used.MilliCPUs), spec.FormatCPUs(*q.MilliCPUs),
-			msg.Text(remedy)))
+			remedy))
 	case q.MemoryBytes != nil && whole.MemoryBytes == 0:
-		return fault.New(fault.Conflict, msg.New("A memory quota applies to %s. Set a memory limit or reservation "+
-			"for the container, then start it.", whose))
+		return fault.New(fault.Conflict, tx.worded(msg.New("A memory quota applies to %s. Set a memory limit or "+
+			"reservation for the app, then start it.", whose)))
 	case q.MemoryBytes != nil && more.MemoryBytes > 0 && used.MemoryBytes+more.MemoryBytes > *q.MemoryBytes:
 		return fault.New(fault.Conflict, msg.New("The memory quota of %s does not allow another %s: %s of %s are in "+
 			"use. %s",
 			whose, roughSize(more.MemoryBytes), roughSize(used.MemoryBytes), roughSize(*q.MemoryBytes),
-			msg.Text(remedy)))
+			remedy))
 	}
 	return nil
 }

@@ -166,10 +166,10 @@ type InstanceWanted struct {
 func (c *InstanceWanted) apply(tx *Tx) (any, error) {
 	of, ok, err := tx.Container(c.Container)
 	if err != nil || !ok || of.Spec.SeatsPerInstance() == 0 {
-		return nil, orNotFound(err, "The container does not exist, or does not assign users to instances.")
+		return nil, orNotFound(err, "The app does not exist, or does not assign users to instances.")
 	}
 	if of.Status.Pending() {
-		return nil, fault.New(fault.Conflict, "The container is being deleted.")
+		return nil, fault.New(fault.Conflict, "The app is being deleted.")
 	}
 	own, there, err := tx.InstanceOf(c.Container, c.User)
 	same := c.Values == nil || maps.Equal(own.Values, c.Values)
@@ -228,8 +228,7 @@ func (c *InstanceWanted) seat(tx *Tx, of *Container) (own Instance, err error) {
 	if of.Spec.Instances == spec.PerUser && c.MaxOwn > 0 {
 		if n, err := tx.ownInstances(c.User); err != nil || n >= c.MaxOwn {
 			return own, orElse(err, fault.New(fault.Conflict, msg.New("You have reached this site's limit of %d "+
-				"per-user instances. Stop one that you no longer need. You can find it on its container's "+
-				"page.", c.MaxOwn)))
+				"per-user instances. Stop one that you no longer need. You can find it on its app's page.", c.MaxOwn)))
 		}
 	}
 	// an update overtook the request

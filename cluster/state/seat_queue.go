@@ -103,7 +103,7 @@ func (c *InstanceAwaited) needs() FeatureLevel {
 func (c *InstanceAwaited) apply(tx *Tx) (any, error) {
 	of, ok, err := tx.Container(c.Container)
 	if err != nil || !ok || of.Spec.SeatsPerInstance() == 0 {
-		return nil, orNotFound(err, "The container does not exist, or does not assign users to instances.")
+		return nil, orNotFound(err, "The app does not exist, or does not assign users to instances.")
 	}
 	if err := tx.dropQueue(of.ID, func(w waiting) bool { return !w.waits(c.At) }); err != nil {
 		return nil, err

@@ -96,8 +96,8 @@ func (tx *Tx) quotaBlockers(c *Container) ([]Instance, error) {
 	project, inProject, projectErr := tx.QuotaOf(c.Project)
 	site, inSite, siteErr := tx.SiteQuota()
 	fits := func(freed Used) bool {
-		return project.check(inProject.plus(-1, freed), need, need, "") == nil &&
-			site.check(inSite.plus(-1, freed), need, need, "") == nil
+		return project.check(tx, inProject.plus(-1, freed), need, need, "") == nil &&
+			site.check(tx, inSite.plus(-1, freed), need, need, "") == nil
 	}
 	if err := errors.Join(projectErr, siteErr); err != nil || fits(Used{}) {
 		return nil, err

@@ -155,9 +155,9 @@ func (tx *Tx) SealedPlace(context string) string {
 	case containerPlace:
 		c, _, _ := tx.Container(id)
 		if spec.IsRegistrySecret(name) {
-			return "the registry password of the container " + c.Spec.Title + " (" + id + ")"
+			return "the registry password of the app " + c.Spec.Title + " (" + id + ")"
 		}
-		return "the variable " + name + " of the container " + c.Spec.Title + " (" + id + ")"
+		return "the variable " + name + " of the app " + c.Spec.Title + " (" + id + ")"
 	case registryPlace:
 		p, _, _ := tx.Project(id)
 		return "the password of the project " + p.Title + " for the registry " + name

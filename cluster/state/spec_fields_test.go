@@ -91,9 +91,9 @@ func TestLabels(t *testing.T) {
 	const badName = "A label name can contain only letters, digits, dots, hyphens and underscores, up to 256 " +
 		"characters: "
 	for wrong, set := range map[string]map[string]string{
-		"A container can have at most 32 labels.": many,
-		badName + "my team":                       {"my team": "x"},
-		badName:                                   {"": "x"},
+		"An app can have at most 32 labels.": many,
+		badName + "my team":                  {"my team": "x"},
+		badName:                              {"": "x"},
 		"The value of the label team exceeds 256 characters.":     {"team": strings.Repeat("x", validate.MaxLabel+1)},
 		"The value of the label team cannot contain line breaks.": {"team": "a\nb=c"},
 	} {

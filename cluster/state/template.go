@@ -41,7 +41,7 @@ func (t *Template) titleTaken(tx *Tx) error {
 	if id := tx.raw(bucketTemplateTitles, t.titleKey()); id == nil || string(id) == t.ID {
 		return nil
 	}
-	return &fault.Error{Code: fault.Invalid, Message: "A template with this title already exists.",
+	return &fault.Error{Code: fault.Invalid, Message: TemplateTitleTaken,
 		Fields: fault.Fields{"title": {"Container Template with this Title already exists."}}}
 }
 

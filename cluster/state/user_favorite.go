@@ -10,7 +10,7 @@ type FavouriteSet struct {
 
 func (c *FavouriteSet) apply(tx *Tx) (any, error) {
 	if _, there, err := tx.Container(c.Container); err != nil || !there {
-		return nil, orNotFound(err, "There is no such container.")
+		return nil, orNotFound(err, "There is no such app.")
 	}
 	if _, there, err := tx.User(c.User); err != nil || !there {
 		return nil, orNotFound(err, "There is no such user.")

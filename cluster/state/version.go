@@ -109,8 +109,8 @@ func (tx *Tx) CheckVersionName(app, name string) error {
 	case id != "":
 		return fault.Field("name", msg.New("The app already has a version %s. Choose another name.", name))
 	case app != "" && tx.count(bucketVersionNames, key(app, ""), MaxVersions) >= MaxVersions:
-		return fault.New(fault.Conflict, msg.New("This app has reached the limit of %d versions. Publish from a copy "+
-			"of the app.", MaxVersions))
+		return fault.New(fault.Conflict, msg.New("This app has reached the limit of %d published versions. Publish "+
+			"from a copy of the app.", MaxVersions))
 	}
 	return nil
 }
@@ -202,8 +202,8 @@ func (tx *Tx) CheckRemovable(c *Container) error {
 	if len(names) == 0 {
 		return nil
 	}
-	return fault.New(fault.Conflict, msg.New("The container cannot be deleted or moved, because it has published "+
-		"versions: %s. Withdraw them first, or only stop the container.", someOf(names)))
+	return fault.New(fault.Conflict, msg.New("The app cannot be deleted or moved, because it has published versions: "+
+		"%s. Withdraw them first, or only stop the app.", someOf(names)))
 }
 
 // CheckProjectRemovable rejects the deletion of a project with versions that are not withdrawn.

@@ -104,7 +104,7 @@ var errCheckBusy = fault.New(fault.Conflict, "Another action was in progress.")
 func (c *VersionCheckStarted) apply(tx *Tx) (any, error) {
 	of, ok, err := tx.Container(c.Container)
 	if err != nil || !ok || !of.Published() {
-		return nil, orNotFound(err, "There is no such version.")
+		return nil, orNotFound(err, "There is no such published version.")
 	}
 	check, err := tx.VersionCheck(of.ID)
 	if err != nil || check.Trial.Workload != "" {

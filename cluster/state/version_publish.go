@@ -130,7 +130,7 @@ func (c *VersionPublished) Check(tx *Tx) error {
 		app, ok, err := tx.Container(c.Version.Of)
 		switch {
 		case err != nil || !ok || app.Project != c.Project || app.Status.Action == Delete && app.Status.Generation > 0:
-			return orNotFound(err, "There is no such container.")
+			return orNotFound(err, "There is no such app.")
 		case app.Version != nil:
 			return ErrFrozen
 		}
@@ -222,7 +222,7 @@ func (c *VersionWithdrawn) apply(tx *Tx) (any, error) {
 	case withdrawn && !ok:
 		return nil, ErrWithdrawn
 	case !ok || cont.Version == nil:
-		return nil, fault.New(fault.NotFound, "There is no such version.")
+		return nil, fault.New(fault.NotFound, "There is no such published version.")
 	case utf8.RuneCountInString(c.Reason) > MaxWithdrawalReason:
 		return nil, fault.Field("reason", msg.New("Enter at most %d characters.", MaxWithdrawalReason))
 	}

@@ -132,7 +132,8 @@ func (tx *Tx) releaseInstances(r VolumeRef, except string, at time.Time) error {
 			}
 			in.goal(Move, "", at)
 			err = errors.Join(err, in.log(tx, LogEntry{Time: at, Level: Info, Process: ProcessTask,
-				Text: "The container is stopped, and restarts automatically with the current copy of its volume."}))
+				Text: tx.logText("The app is stopped, and restarts automatically with the current copy of its " +
+					"volume.")}))
 		case active:
 			in.again(at)
 			in.unplace()

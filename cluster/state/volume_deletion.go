@@ -226,5 +226,5 @@ func (c *VolumeGivenUp) apply(tx *Tx) (any, error) {
 }
 
 func errVolumeInUse(by *Container) error {
-	return fault.New(fault.Conflict, msg.New("The volume is used by the container %s.", by.Spec.Title))
+	return fault.New(fault.Conflict, msg.New("The volume is used by the app %s.", by.Spec.Title))
 }

@@ -105,8 +105,8 @@ func (vs *Volumes) CheckSharedHost(c *Container) error {
 			}
 			group, seen[other.ID] = append(group, other), true
 			if hosts = vs.tx.suiting(hosts, &other); len(hosts) == 0 {
-				return fault.Field("volumes", msg.New("This container must run on the same Docker host as %s, which "+
-					"mounts the volume %s. No host meets the placement constraints and has the data mounts of both.",
+				return fault.Field("volumes", msg.New("This app must run on the same Docker host as %s, which mounts "+
+					"the volume %s. No host meets the placement constraints and has the data mounts of both.",
 					other.Spec.Title, other.Spec.Volumes[shared].Name))
 			}
 		}

@@ -66,8 +66,8 @@ func (c *VolumeDeleted) check(tx *Tx) error {
 	mounting, err := tx.InstancesMounting(c.Volume)
 	for _, in := range mounting {
 		if in.Status.Active() || in.Status.Pending() {
-			return fault.New(fault.Conflict, msg.New("The container %s is running with this volume. Stop the "+
-				"container or the instance, and try again.", in.Spec.Title))
+			return fault.New(fault.Conflict, msg.New("The app %s is running with this volume. Stop the app or the "+
+				"instance, and try again.", in.Spec.Title))
 		}
 	}
 	return err

@@ -90,7 +90,7 @@ func (t *VolumeTransfer) evict(tx *Tx, at time.Time) error {
 			continue
 		}
 		line := LogEntry{Time: at, Level: Info, Process: ProcessTask,
-			Text: "The container is stopped while its volumes are transferred, and restarts automatically."}
+			Text: tx.logText("The app is stopped while its volumes are transferred, and restarts automatically.")}
 		in.goal(Move, "", at)
 		err = errors.Join(err, in.log(tx, line), in.save(tx))
 	}

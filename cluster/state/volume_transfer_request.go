@@ -208,8 +208,8 @@ func (t *VolumeTransfer) CheckNotPaused(tx *Tx) error {
 	affected, err := tx.InstancesAffectedBy(t)
 	for _, in := range affected {
 		if in.Status.State == Paused && tx.hostIsUp(in.Node) {
-			return fault.New(fault.Conflict, msg.New("The container %s uses the volume and is paused. Unpause or stop "+
-				"it first.", in.Spec.Title))
+			return fault.New(fault.Conflict, msg.New("The app %s uses the volume and is paused. Unpause or stop it "+
+				"first.", in.Spec.Title))
 		}
 	}
 	return err

@@ -25,7 +25,7 @@ const (
 )
 
 var errForeign = fault.New(fault.Invalid, "This file is not the archive of a published version. Create one with "+
-	"\"kiosc container export\". To upload an image from docker save, use \"kiosc image push\".")
+	"\"kiosc app export\". To upload an image from docker save, use \"kiosc image push\".")
 
 // scan calls f for each regular file of a tar file, which may be compressed, until it returns false or an error.
 func scan(r io.Reader, limit int64, f func(name string, content io.Reader) (more bool, err error)) error {

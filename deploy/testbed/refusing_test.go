@@ -25,8 +25,8 @@ func TestAnAppThatRefusesConnectionsIsNamedInItsLog(t *testing.T) {
 		require.Equal(t, http.StatusBadGateway, status, string(body))
 		require.Contains(t, string(body), "It listens on port 8080, not 8081.")
 	}
-	const line = "ERROR admin] (Proxy) Access to the app failed: it listens on port 8080, not 8081. " +
-		"Change the container port, or the port in the app."
+	const line = "ERROR admin] (Proxy) Access to the app failed: it listens on port 8080, not 8081. Change the app " +
+		"port in the settings, or the port in the code."
 	k.Wait(patience, "the log tells why", func() bool { return k.LogHas(id, line) })
 	require.Len(t, slices.DeleteFunc(k.Log(id), func(l string) bool { return !strings.HasSuffix(l, line) }), 1,
 		"one for all")

@@ -37,7 +37,7 @@ func TestActionsOnASelection(t *testing.T) {
 	require.Equal(t, "One", *out.Results[0].Title)
 	require.Equal(t, "Action start not allowed in state running", *out.Results[1].Detail)
 	require.Nil(t, out.Results[2].Title)
-	require.Contains(t, *out.Results[2].Detail, "The container does not exist")
+	require.Contains(t, *out.Results[2].Detail, "The app does not exist")
 
 	require.NotContains(t, s.as("outsider").send("POST", "/containers/api/bulk", body).body, "One")
 	require.Contains(t, s.as("guest").send("POST", "/containers/api/bulk", body).body, `"submitted":false`)

@@ -350,7 +350,7 @@ func TestDelete(t *testing.T) {
 	s.Report(slow, state.Running)
 	waiting := s.whileDeleting(slow, func() {})
 	require.Equal(t, 202, waiting.status)
-	require.Contains(t, waiting.body, `{"message":"The container is still being deleted`)
+	require.Contains(t, waiting.body, `{"message":"The app is still being deleted`)
 }
 
 // TestCloseEndsWaiting closes the API while a deletion waits, or while its wish is still being confirmed.

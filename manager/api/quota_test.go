@@ -39,7 +39,7 @@ func TestQuotas(t *testing.T) {
 	require.Equal(t, 201, got.status, got.body)
 	got = s.as("owner").send("POST", "/containers/api/start/"+field(t, got.body, "sodar_uuid"), "")
 	require.Equal(t, 409, got.status)
-	require.Contains(t, got.body, "The container quota of this site is reached: 0 of 0 containers are running or "+
+	require.Contains(t, got.body, "The instance quota of this site is reached: 0 of 0 instances are running or "+
 		"starting.")
 }
 

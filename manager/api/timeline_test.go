@@ -92,7 +92,7 @@ func TestTimeline_TellsHowAnActionEnded(t *testing.T) {
 	require.Equal(t, []string{"container_task"}, events.names(), "one event for one action")
 	require.Len(t, events[0].Status, 2)
 	require.Equal(t, "OK", events[0].Status[1].Type)
-	require.Equal(t, "start container One succeeded", events[0].Status[1].Description)
+	require.Equal(t, "start app One succeeded", events[0].Status[1].Description)
 
 	var page struct {
 		Count   int

@@ -61,7 +61,7 @@ func TestPutReplacesTheDefinition(t *testing.T) {
 	require.Equal(t, 200, got.status, got.body)
 	got = s.as("owner").send("PUT", "/containers/api/update/"+m.UUID, read.body)
 	require.Equal(t, 409, got.status, "it is of an older version now")
-	require.Contains(t, got.body, "Someone else has changed this container")
+	require.Contains(t, got.body, "Someone else has changed this app")
 }
 
 func TestUpdateRestartsARunningContainer(t *testing.T) {

@@ -42,7 +42,7 @@ var areas = []struct {
 	{name: "released", texts: releasedKeys},
 }
 
-// releasedKeys are the constant texts that releases have stored in events, reasons and notifications, and that were
+// releasedKeys are the texts that releases have stored in events, reasons and notifications, and that were
 // reworded since. No code has them, so their catalog is edited by hand.
 func releasedKeys(t *testing.T) []string {
 	t.Helper()
@@ -53,6 +53,8 @@ func releasedKeys(t *testing.T) []string {
 func TestCatalogs_TranslateWhatReleasesStored(t *testing.T) {
 	assert.Equal(t, "Die App läuft, antwortet aber nicht an ihrer Heartbeat-URL.",
 		locale.German.Text(msg.Stored("It runs and does not answer at its heartbeat URL.", "")))
+	assert.Equal(t, "App {container} auf Revision 2 zurücksetzen",
+		locale.German.Text(msg.New("roll back container {container} to revision %d", 2)))
 }
 
 func templateTexts(t *testing.T, patterns ...string) (texts []string) {

@@ -330,7 +330,7 @@ func TestManifest_DecidesTheRuntimeAndTheMainFile(t *testing.T) {
 		app := c.create(fmt.Sprint("app", i))
 		output := c.publish(app, "manifest.json", manifest(tc.mode, tc.entrypoint), tc.file, "\n", "index.html", "",
 			"kiosc.yaml", "runtime: static")
-		require.Contains(t, output, "(runtime "+tc.runtime+")")
+		require.Contains(t, output, "(template "+tc.runtime+")")
 		require.Contains(t, output, "the client's manifest decides it")
 		settings := c.container(app).Spec
 		require.Equal(t, tc.file, settings.MainFile)

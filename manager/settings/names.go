@@ -20,7 +20,7 @@ var others = []string{"KIOSC_NO_INSTALL", "KIOSC_IMAGE", "KIOSC_ETC", "KIOSC_TES
 // original has the settings of the original Kiosc that do nothing here, with what takes their place.
 var original = []struct{ names, instead string }{
 	{"KIOSC_DOCKER_NETWORK", "each project has a dedicated network from KIOSC_SUBNET_POOL"},
-	{"KIOSC_CONTAINER_DEFAULT_LOG_LINES", "choose the number of lines on the container's page"},
+	{"KIOSC_CONTAINER_DEFAULT_LOG_LINES", "choose the number of lines on the app's page"},
 	{"KIOSC_SERVER_VERSION", "KIOSC_IMAGE sets the version in the Compose files"},
 	{"kIOSC_DOCKER_ACTION_MIN_DELAY", "use KIOSC_DOCKER_ACTION_MIN_DELAY, with a capital K"},
 	{"PROJECTROLES_SEND_EMAIL", "email is enabled if EMAIL_URL is set"},

@@ -83,7 +83,7 @@ func (v *Values) checkFirstStart() error {
 	case len(v.Join) == 0 || v.JoinToken == "":
 		return fmt.Errorf("%s has no valid cluster certificate. Run \"kiosc join-token %s\" on a manager, then set "+
 			"--join and --token (KIOSC_JOIN, KIOSC_JOIN_TOKEN). An agent that rejoins keeps its identity and its "+
-			"containers", v.DataDir, role)
+			"instances", v.DataDir, role)
 	}
 	token, err := pki.ParseJoinToken(v.JoinToken)
 	if err == nil && token.Role != role {

@@ -168,8 +168,8 @@ func (v *Values) table() []Section {
 				"Lifetime of node certificates. They are renewed halfway through it."},
 			{"KIOSC_MIN_FREE_DISK", "min-free-disk", Node,
 				parsed(&m.DiskMark, "size", disk.DefaultMark.String(), disk.ParseMark),
-				"Minimum free disk space for the data directory. Below it, uploads are rejected and container log " +
-					"lines are dropped. Specify a percentage, a size or both (the smaller applies)."},
+				"Minimum free disk space for the data directory. Below it, uploads are rejected and app log lines " +
+					"are dropped. Specify a percentage, a size or both (the smaller applies)."},
 			{"KIOSC_RAFT_MULTIPLIER", "raft-multiplier", Site,
 				number(&m.RaftMultiplier, 1, 1, consensus.MaxMultiplier),
 				"Multiplier for Raft timeouts, for slow machines and networks. At 1, a failed leader is replaced in " +
@@ -262,10 +262,10 @@ func (v *Values) table() []Section {
 			{"KIOSC_SYNC_GRACE", "sync-grace", Site,
 				seconds(&m.SyncGrace, lifecycle.DefaultGrace, 0, time.Hour).zeroIsDefault().
 					titled("Retry delay"),
-				"Delay in seconds before the last action on a failed container is retried (0 for the default)."},
+				"Delay in seconds before the last action on a failed app is retried (0 for the default)."},
 			{"KIOSC_DOCKER_ACTION_MIN_DELAY", "action-min-delay", Site,
 				seconds(&m.Site.ActionMinDelay, time.Second, 0, time.Hour).titled("Minimum time between actions"),
-				"Minimum number of seconds between two actions on the same container."},
+				"Minimum number of seconds between two actions on the same app."},
 			{"KIOSC_INSTANCE_DRAIN_TIMEOUT", "instance-drain-timeout", Site,
 				span(&m.InstanceDrain, dispatch.DefaultInstanceDrain, time.Second, 7*24*time.Hour).
 					titled("Instance drain timeout"),
@@ -289,7 +289,7 @@ func (v *Values) table() []Section {
 				"Time to wait for an app's response headers before returning HTTP 504."},
 		},
 	}, {
-		Title: "Container limits", Of: Manager | Dev,
+		Title: "App limits", Of: Manager | Dev,
 		About: "Changes apply the next time an app starts.",
 		Settings: []Setting{
 			{"KIOSC_DOCKER_MAX_ULIMIT_NOFILE_SOFT", "nofile-soft", Site,
@@ -327,7 +327,7 @@ func (v *Values) table() []Section {
 					like("https://mirror.example.org/conda").titled("Conda mirror"),
 				"URL of the Conda mirror, which has a directory for each channel, such as `conda-forge`. `auto` uses " +
 					"conda.anaconda.org, unless the site has a mirror for the app's language and no proxy. With " +
-					"`off`, new apps run on the images of their runtimes."},
+					"`off`, new apps run on the images of their templates."},
 			{"KIOSC_INSTALL_PROXY", "install-proxy", Site,
 				pasted(parsed(&m.Install.Proxy, "url", "", install.ParseProxy), notation.URL).
 					like("http://proxy.example.org:3128").titled("Proxy for installations"),
@@ -348,11 +348,11 @@ func (v *Values) table() []Section {
 		Settings: []Setting{
 			{"KIOSC_NODE_GRACE", "node-grace", Site,
 				span(&m.NodeGrace, time.Minute, dispatch.MinGrace, forever).titled("Failover delay"),
-				"Time that a Docker host can be unreachable before its containers are rescheduled."},
+				"Time that a Docker host can be unreachable before its instances are rescheduled."},
 			{"KIOSC_DOCKER_MIN_FREE_DISK", "docker-min-free-disk", Site,
 				parsed(&m.HostMark, "size", disk.DefaultMark.String(),
 					disk.ParseMark).titled("Minimum free disk space"),
-				"Free disk space that a Docker host needs to receive new containers. Specify a percentage, a size or " +
+				"Free disk space that a Docker host needs to receive new instances. Specify a percentage, a size or " +
 					"both (the smaller applies)."},
 			{"KIOSC_DOCKER_MIN_FREE_MEMORY", "docker-min-free-memory", Site,
 				parsed(&m.MemoryMark, "size", dispatch.DefaultMemoryMark.String(),
@@ -361,7 +361,7 @@ func (v *Values) table() []Section {
 					"size or both (the smaller applies)."},
 			{"KIOSC_DOCKER_MAX_STARTS", "docker-max-starts", Site,
 				number(&m.MaxStarts, dispatch.DefaultMaxStarts, 0, unbounded).titled("Concurrent starts per host"),
-				"Maximum number of containers that a Docker host starts concurrently (0 for no limit)."},
+				"Maximum number of instances that a Docker host starts concurrently (0 for no limit)."},
 			{"KIOSC_TRANSFER_LIMIT", "transfer-limit", Site,
 				size(&m.TransferLimit, 0, 0, 1<<40).titled("Transfer bandwidth limit").like("50MiB"),
 				"Maximum bytes per second that each manager transfers for volumes, images and snapshots (0 for no " +
@@ -376,18 +376,18 @@ func (v *Values) table() []Section {
 		Settings: []Setting{
 			{"KIOSC_CONTAINER_MAX_LOG_LINES", "container-max-log-lines", Site,
 				number(&m.LogLimits.Lines, state.DefaultLogLimits.Lines, state.MinLogLines, state.MaxLogLines).
-					titled("Log lines per container"),
-				"Number of recent log lines to keep for each container."},
+					titled("Log lines per app"),
+				"Number of recent log lines to keep for each app."},
 			{"KIOSC_CONTAINER_MAX_LOG_BYTES", "container-max-log-bytes", Site,
 				size(&m.LogLimits.Bytes, state.DefaultLogLimits.Bytes, state.MinLogBytes, state.MaxLogBytes).
-					titled("Log size per container"),
-				"Maximum compressed size of each container's log."},
+					titled("Log size per app"),
+				"Maximum compressed size of each app's log."},
 			{"KIOSC_TIMELINE_DAYS", "timeline-days", Site,
 				count(&m.Site.KeepTimeline, day, 0, 0, century).titled("Timeline retention"),
 				"Number of days to keep timeline events (0 to keep them forever)."},
 			{"KIOSC_FIGURES_EVERY", "figures-every", Site,
 				span(&m.UsageInterval, usage.DefaultEvery, time.Second, 10*time.Minute),
-				"Sampling interval for containers' CPU, memory and network usage."},
+				"Sampling interval for apps' CPU, memory and network usage."},
 			{"KIOSC_METRICS_LISTEN", "metrics-listen", Node, address(&m.MetricsListen, "").like("127.0.0.1:7446"),
 				"Listen address that serves Prometheus `/metrics` without authentication."},
 		},
@@ -395,8 +395,8 @@ func (v *Values) table() []Section {
 		Title: "Small files", Of: Manager | Dev,
 		Settings: []Setting{
 			{"KIOSC_EMBEDDED_FILES", "embedded-files", Site, not(&m.Site.Files.Off, true).like("0"),
-				"Enable small files in projects. If disabled, their pages and API are unavailable and containers " +
-					"can't download them, but uploaded files are kept."},
+				"Enable small files in projects. If disabled, their pages and API are unavailable and apps can't " +
+					"download them, but uploaded files are kept."},
 			{"FILESFOLDERS_MAX_UPLOAD_SIZE", "max-file", Site,
 				size(&m.Site.Files.Limits.File, state.DefaultFileSize, 1,
 					state.MaxFileSize).titled("Maximum file size"),
@@ -407,7 +407,7 @@ func (v *Values) table() []Section {
 					"Identical content counts once."},
 			{"KIOSC_DOCKER_WEB_SERVER", "web-server-name", Site,
 				parsed(&m.Site.Files.WebServer, "name", files.DefaultWebServer, hostName),
-				"Hostname from which containers download small files."},
+				"Hostname from which apps download small files."},
 		},
 	}, {
 		Title: "Email", Of: Manager | Dev,
@@ -518,10 +518,10 @@ func (v *Values) table() []Section {
 				"Time between scheduled snapshots of a volume that is in use."},
 			{"KIOSC_SNAPSHOT_PAUSE", "snapshot-pause", Site,
 				truth(&m.Snapshots.Pause, snapshots.Defaults.Pause).titled("Consistent snapshots"),
-				"Pause an app briefly if its files change during a snapshot. Containers can override this default."},
+				"Pause an app briefly if its files change during a snapshot. Apps can override this default."},
 			{"KIOSC_AUTO_RESTORE", "auto-restore", Site,
 				truth(&m.Snapshots.AutoRestore, snapshots.Defaults.AutoRestore).titled("Automatic restore"),
-				"Restore volumes on another Docker host if theirs is down. Containers can override this default."},
+				"Restore volumes on another Docker host if theirs is down. Apps can override this default."},
 			{"KIOSC_SNAPSHOT_KEEP_LAST", "snapshot-keep-last", Site,
 				number(&m.Snapshots.KeepLast, snapshots.Defaults.KeepLast, 1, 1000).titled("Recent snapshots"),
 				"Number of recent snapshots to keep, counted separately for automatic and manual ones."},
@@ -566,8 +566,8 @@ func (v *Values) table() []Section {
 			{"KIOSC_NETWORK_MODE", "network-mode", Node,
 				oneOf(&v.Engine.NetworkMode, engine.ModeAuto, engine.ModeAuto, engine.ModeDockerShared,
 					engine.ModeHost),
-				"Network mode: `auto`, `docker-shared` or `host`. The agent reaches containers at their IP address " +
-					"with `docker-shared`, and at a port on 127.0.0.1 with `host`."},
+				"Network mode: `auto`, `docker-shared` or `host`. The agent reaches Docker containers at their IP " +
+					"address with `docker-shared`, and at a port on 127.0.0.1 with `host`."},
 			{"KIOSC_SUBNET_POOL", "subnet-pool", Node,
 				parsed(&v.Engine.SubnetPool, "prefix", engine.DefaultSubnetPool, prefix),
 				"Address pool for project networks. Each network gets a /26."},

@@ -112,7 +112,7 @@ func Origin(source string) msg.Text {
 	case environment.FromCode:
 		return "found in the code"
 	case environment.FromRuntime:
-		return "needed by the runtime"
+		return "needed by the template"
 	case environment.FromDefault:
 		return "the default"
 	case environment.FromPins:

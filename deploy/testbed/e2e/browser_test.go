@@ -344,7 +344,7 @@ func createAndDelete(t *testing.T, k *testbed.Kiosc, b *browser) {
 	require.Contains(t, eval[string](b, `document.querySelector("dialog.ask p").textContent`), "Delete My <b>app</b>")
 	b.shot("8-question")
 	b.do(chromedp.Click("dialog.ask .btn-danger"))
-	b.until("it is gone", `document.body.innerText.includes("Container deleted.")`)
+	b.until("it is gone", `document.body.innerText.includes("App deleted.")`)
 	require.Empty(t, k.Containers(id))
 	b.shot("8-deleted")
 }

@@ -256,11 +256,12 @@ func (l *life) restarts() {
 	second := l.k.Containers(l.id)
 	l.visit("/containers/update/" + l.id)
 	l.do(chromedp.SetValue("#f-description", "Now described"), submit("#f-title"))
-	l.until("it is updated", `document.body.innerText.includes("Container updated.") && document.body.innerText.includes("Now described")`)
+	l.until("it is updated", `document.body.innerText.includes("App updated.") &&
+		document.body.innerText.includes("Now described")`)
 	require.Equal(l, second, l.k.Containers(l.id), "a text is changed without a restart")
 	l.visit("/containers/update/" + l.id)
 	l.do(chromedp.SetValue("#f-cpu_reservation", "0.01"), submit("#f-title"))
-	l.until("it is restarted", `document.body.innerText.includes("Container updated and restarted.")`)
+	l.until("it is restarted", `document.body.innerText.includes("App updated and restarted.")`)
 	l.again(second)
 	l.has("(Object) Updated", "(Task) Starting succeeded")
 	require.Contains(l, l.k.Docker("inspect", "-f", "{{json .Config.Env}}", l.k.Containers(l.id)[0])[0],
@@ -297,7 +298,7 @@ func (l *life) ends() {
 	l.Helper()
 	l.visit("/containers/delete/" + l.id)
 	l.do(chromedp.Click(`form[action="/containers/delete/` + l.id + `"] button`))
-	l.until("it is gone", `document.body.innerText.includes("Container deleted.")`)
+	l.until("it is gone", `document.body.innerText.includes("App deleted.")`)
 	require.Empty(l, l.k.Containers(l.id))
 	status, _ := l.as.Request(http.MethodGet, "/containers/api/detail/"+l.id, nil)
 	require.Equal(l, http.StatusNotFound, status)

@@ -116,7 +116,7 @@ func hostFull(t *testing.T, c *cluster, _ []string) {
 	require.ErrorContains(t, err, "no space left on device")
 	moved := c.start("moved", 1, nil)[0]
 	require.True(t, c.LogHas(moved, "The Docker host "+full+
-		" cannot start the container. Retrying on "))
+		" cannot start the app. Retrying on "))
 	require.NotEqual(t, full, c.host(moved))
 	require.NoError(t, os.RemoveAll(empty))
 
@@ -126,7 +126,7 @@ func hostFull(t *testing.T, c *cluster, _ []string) {
 	c.discard(moved)
 	other := c.start("other", 1, nil)[0]
 	require.NotEqual(t, full, c.host(other))
-	require.False(t, c.LogHas(other, "cannot start the container"), "it isn't even tried there")
+	require.False(t, c.LogHas(other, "cannot start the app"), "it isn't even tried there")
 	c.discard(append(busy, other)...)
 	require.Contains(t, c.metrics(), `kiosc_node_disk_size_bytes{node="`+full+`"} 4.194304e+08`)
 	before := c.on(full)

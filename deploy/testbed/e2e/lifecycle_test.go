@@ -46,7 +46,7 @@ func TestPeopleSeeThatAnAppCrashesAgainAndAgain(t *testing.T) {
 	require.Equal(t, []string{"(Action) Start", ends, again, ends, again, ends, "Kiosc gave up"}, steps)
 	b.visit("/timeline/" + k.Project())
 	for _, text := range []string{"retry 1 of 2: its state is failed instead of running", "retry 2 of 2",
-		"stop retrying container Crashing after 2 retries"} {
+		"stop retrying app Crashing after 2 retries"} {
 		b.until("the timeline tells: "+text, `document.body.innerText.includes("`+text+`")`)
 	}
 	b.shot("crashing-timeline")
@@ -138,6 +138,6 @@ func TestALifetimeEndsAnAppThatIsInUse(t *testing.T) {
 	began := time.Now()
 	k.WaitState(moment, id, "exited")
 	require.Greater(t, time.Since(began), 12*time.Second)
-	require.True(t, k.LogHas(id, "The container was stopped because it reached its maximum lifetime of 15 s."))
+	require.True(t, k.LogHas(id, "The app was stopped because it reached its maximum lifetime of 15 s."))
 	require.NotEmpty(t, k.Containers(id), "its Docker container is kept")
 }

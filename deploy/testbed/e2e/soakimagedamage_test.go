@@ -96,7 +96,7 @@ func TestSoakImageDamage_ShowsOnPages(t *testing.T) {
 		"/containers/images/" + c.Project():    "push the same image again",
 		"/containers/published/" + c.Project(): "deploy the same folder again",
 		"/containers/detail/" + version:        "deploy the same folder again",
-		"/kioscadmin/overview":                 "Damaged images and bundles",
+		"/kioscadmin/overview":                 "Damaged images and code uploads",
 	} {
 		b.visit(page)
 		require.Contains(t, eval[string](b, "document.body.textContent"), text, page)

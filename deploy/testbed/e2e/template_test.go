@@ -59,7 +59,8 @@ func TestTemplatesInABrowser(t *testing.T) {
 	b.do(chromedp.Click(".app-menu summary"), chromedp.Click(`.app-menu a[href^="/containers/update/"]`))
 	b.until("the form is there", `document.getElementById("f-environment")?.value.includes("<masked>")`)
 	b.do(chromedp.SetValue("#f-tag", "2"), submit("#f-title"))
-	b.until("it is updated", `document.body.innerText.includes("Container updated.") && document.body.innerText.includes("kiosc/demo:2")`)
+	b.until("it is updated", `document.body.innerText.includes("App updated.") &&
+		document.body.innerText.includes("kiosc/demo:2")`)
 	b.shot("24-details")
 
 	b.visit("/containers/registries/" + k.Project())

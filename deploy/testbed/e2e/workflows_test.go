@@ -101,14 +101,14 @@ var workflows = []workflow{
 		by:      "contributor",
 		at:      "/containers/{project}",
 		closed:  "guest stranger",
-		offer:   "Create container",
+		offer:   "Create app",
 		address: "/containers/create/{project}",
 		how: func(p *somebody) {
-			p.press("Create container", "Docker image")
-			p.fill("Title", "Kidney atlas", "Image", "kiosc/demo", "Tag", "1", "Container port", "8080",
+			p.press("Create app", "Docker image")
+			p.fill("Title", "Kidney atlas", "Image", "kiosc/demo", "Tag", "1", "App port", "8080",
 				"Command", "--lines 3")
 			p.press("Save and start")
-			p.sees("Container saved and starting.", "running")
+			p.sees("App saved and starting.", "running")
 			p.keep("{app}")
 		},
 	},
@@ -161,7 +161,7 @@ var workflows = []workflow{
 			p.press("More actions", "Edit")
 			p.fill("Description", "Which genes mark which cells")
 			p.press("Save")
-			p.sees("Container updated.", "Which genes mark which cells")
+			p.sees("App updated.", "Which genes mark which cells")
 			p.press("Revisions", "Roll back to revision 1")
 			p.sees("The app does not need a restart.")
 			p.press("Roll back")
@@ -206,10 +206,10 @@ var workflows = []workflow{
 		by:   "owner",
 		at:   "/containers/{project}",
 		how: func(p *somebody) {
-			p.press("Create container", "Atlas")
+			p.press("Create app", "Atlas")
 			p.fill("Title", "Liver atlas")
 			p.press("Save")
-			p.sees("Container created.", "Liver atlas")
+			p.sees("App created.", "Liver atlas")
 			p.keep("{second}")
 		},
 	},
@@ -363,7 +363,7 @@ var workflows = []workflow{
 		how: func(p *somebody) {
 			p.press("Actions", "Archive", "Archive")
 			p.sees("The project is archived and read-only.")
-			p.of["contributor"].findsClosed(workflow{at: "/containers/{project}", offer: "Create container",
+			p.of["contributor"].findsClosed(workflow{at: "/containers/{project}", offer: "Create app",
 				address: "/containers/create/{project}"})
 			p.of["guest"].visit("/apps/")
 			p.of["guest"].follow("Kidney atlas")
@@ -411,7 +411,7 @@ var workflows = []workflow{
 		address: "/containers/delete/{second}",
 		how: func(p *somebody) {
 			p.press("More actions", "Delete", "Delete")
-			p.sees("Container deleted.")
+			p.sees("App deleted.")
 		},
 	},
 	{
@@ -423,7 +423,7 @@ var workflows = []workflow{
 		address: "/project/delete/{project}",
 		how: func(p *somebody) {
 			p.press("Actions", "Delete")
-			p.sees("the container Kidney atlas with its log")
+			p.sees("the app Kidney atlas with its log")
 			p.fill("Type the title to confirm", "Mice")
 			p.press("Delete")
 			p.sees("Mice was deleted.")

@@ -42,12 +42,13 @@ func TestDial(t *testing.T) {
 		is     error
 	}{
 		"answers": {},
-		"refuses": {answer: refused(), err: "nothing is listening on port 80 in the container.", is: agents.ErrRefused},
+		"refuses": {answer: refused(), err: "nothing is listening on port 80 in the Docker container.",
+			is: agents.ErrRefused},
 		"listens to itself": {answer: refused("127.0.0.1:80"), is: agents.ErrRefused,
-			err: "it listens only on 127.0.0.1:80, which is unreachable from outside the container. Configure it to " +
-				"listen on 0.0.0.0."},
+			err: "it listens only on 127.0.0.1:80, which is unreachable from outside its Docker container. Configure " +
+				"it to listen on 0.0.0.0."},
 		"listens elsewhere": {answer: refused("0.0.0.0:8080", "127.0.0.1:9000", "[::]:8080"), is: agents.ErrRefused,
-			err: "it listens on port 8080, not 80. Change the container port, or the port in the app."},
+			err: "it listens on port 8080, not 80. Change the app port in the settings, or the port in the code."},
 		"listens to itself elsewhere": {answer: refused("[::1]:9000"), is: agents.ErrRefused,
 			err: "it listens only on [::1]:9000. Configure it to listen on port 80 of all interfaces (0.0.0.0)."},
 		"has no such container": {answer: wire.ProxyAnswer{Error: "no such container"}, err: "no such container"},

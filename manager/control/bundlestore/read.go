@@ -112,7 +112,7 @@ func (s *Store) ReadFile(ctx context.Context, b *state.Bundle, index bundle.Inde
 	limit int64) ([]byte, error) {
 	file, ok := index.FindContent(name)
 	if !ok {
-		return nil, fault.New(fault.NotFound, msg.New("The bundle has no file %s.", name))
+		return nil, fault.New(fault.NotFound, msg.New("The code has no file %s.", name))
 	}
 	if file.Size == 0 {
 		return nil, nil

@@ -219,8 +219,8 @@ func TestEviction_MovesWhatCanMoveAndStopsTheRest(t *testing.T) {
 		for _, id := range []string{"plain", "per user"} {
 			f.requireOn(other, id)
 			require.False(t, host.Has(id))
-			require.Contains(t, f.log(id), "The container is moving to another Docker host. d1 cannot enforce the "+
-				"project's egress policy. "+noNftables)
+			require.Contains(t, f.log(id), "The app is moving to another Docker host. d1 cannot enforce the project's "+
+				"egress policy. "+noNftables)
 		}
 		for _, id := range []string{"paused", "volume", "pinned"} {
 			require.Equal(t, "exited", f.read(id).Status.Shown().String(), id)

@@ -50,7 +50,7 @@ func TestFailover_AfterTheGracePeriod(t *testing.T) {
 		f.requireOn(d2, "runs")
 		f.requireOn(d2, "restarting")
 		require.Contains(t, f.log("runs"), "The Docker host d1 is down. Log lines that it had not sent yet are lost. "+
-			"The container is restarting on d2.")
+			"The app is restarting on d2.")
 		require.Equal(t, state.Exited, f.read("stopping").Status.State)
 		require.Empty(t, f.read("deleting").ID)
 		require.Equal(t, "d1", f.read("stopped").Node, "nothing is lost with it yet")

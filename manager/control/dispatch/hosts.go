@@ -82,25 +82,25 @@ func (d *Dispatcher) Warnings() map[string][]msg.Text {
 func (s *orderStream) warnings(needs networkNeeds) (list []msg.Text) {
 	host := s.status()
 	if host.ready && !host.dockerAway.IsZero() {
-		list = append(list, "Its Docker Engine does not respond. Running apps are still served, but no new "+
-			"containers start on this host.")
+		list = append(list, "Its Docker Engine does not respond. Running apps are still served, but no new instances "+
+			"start on this host.")
 	}
 	if !host.otherEngine.IsZero() {
-		list = append(list, msg.New("It reconnected with a different Docker Engine that does not have its "+
+		list = append(list, msg.New("It reconnected with a different Docker Engine that does not have its Docker "+
 			"containers. They are considered lost if this lasts for %s.", msg.Duration(s.d.grace())))
 	}
 	if host.disk.Level > disk.Enough {
-		list = append(list, msg.New("The disk with Docker's data is nearly full: %s of %s are free. No new "+
-			"containers are placed on this host until you free up disk space.", msg.Bytes(host.disk.Free),
+		list = append(list, msg.New("The disk with Docker's data is nearly full: %s of %s are free. No new instances "+
+			"are placed on this host until you free up disk space.", msg.Bytes(host.disk.Free),
 			msg.Bytes(host.disk.Total)))
 	}
 	if why, avoided := s.lead.failures.avoided(s.node); avoided {
-		list = append(list, msg.New("Recent container starts failed on this host, so other hosts are preferred for "+
-			"new containers. Last error: %s", why))
+		list = append(list, msg.New("Recent starts failed on this host, so other hosts are preferred for new "+
+			"instances. Last error: %s", why))
 	}
 	if host.ignoresPrivate {
 		if private, err := s.privateInstances(); err != nil || len(private) > 0 {
-			list = append(list, "Its agent is too old to isolate per-user and seat instances, so other containers of "+
+			list = append(list, "Its agent is too old to isolate per-user and seat instances, so other instances of "+
 				"their project can connect to them. Upgrade the agent.")
 		}
 	}

@@ -239,7 +239,7 @@ func TestImages_DrainRescuesThoseOfStoppedApps(t *testing.T) {
 		require.Equal(t, 50, s.m1.Hosts()["d1"].Images.Percent)
 		s.pass(loadTime, func() { s.broken["d2"] = false })
 		require.Contains(t, s.m1.Hosts()["d1"].Images.Warning.String(),
-			"The image nginx:1 of the container App c1 exists only on this host")
+			"The image nginx:1 of the app App c1 exists only on this host")
 		s.pass(time.Minute, func() { require.Equal(t, []string{"d2", "d2"}, s.loads) })
 		status := s.m1.Hosts()["d1"].Images
 		require.True(t, status.Checked.Equal(by))

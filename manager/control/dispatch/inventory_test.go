@@ -349,7 +349,7 @@ func TestOrphans_AreToldOfOnce(t *testing.T) {
 		keeps.Store(false)
 		m2.lead()
 		memory.Pass(5 * time.Second)
-		require.Equal(t, []string{"remove the orphaned Docker container 0123456789ab of container unknown from the " +
+		require.Equal(t, []string{"remove the orphaned Docker container 0123456789ab of app unknown from the " +
 			"Docker host d1"}, f.events("orphan_removed"))
 	})
 }
@@ -369,7 +369,7 @@ func TestOtherEngine(t *testing.T) {
 		memory.Pass(memory.Grace / 2)
 		require.Equal(t, state.Running, f.read("c1").Status.State, "it may be a copy of the agent")
 		require.Contains(t, strings.Join(msg.Strings(f.m1.Dispatcher.Warnings()["d1"]), ""),
-			"It reconnected with a different Docker Engine that does not have its containers.")
+			"It reconnected with a different Docker Engine that does not have its Docker containers.")
 		text, _ := f.m1.Progress("c2")
 		require.Contains(t, text.String(), "d1 reconnected with a different Docker Engine")
 		memory.Pass(memory.Grace)

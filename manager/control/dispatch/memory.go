@@ -131,7 +131,7 @@ func (p *placer) stopSuspended(ctx context.Context, node string, units []*state.
 		why := msg.Join(" ", "The suspended app was stopped because its Docker host needed the memory.",
 			u.StorageWarning())
 		e := u.Container.Event(uuid.NewString(), "container_memory_reclaimed",
-			msg.New("stop suspended container {container} because the Docker host %s needed the memory",
+			msg.New("stop suspended app {container} because the Docker host %s needed the memory",
 				p.hosts[node].Node.Name), time.Now().UTC())
 		e.Status = state.EventSubmit
 		command, err := state.Record(e, &state.ActionScheduled{

@@ -21,7 +21,7 @@ type sentOrder struct {
 func (o sentOrder) starts() bool { return o.action == state.Start || o.action == state.Restart }
 
 // errSpec says that no order can be made of the container as it is, now or later.
-var errSpec = msg.Error("the container's settings are not valid")
+var errSpec = msg.Error("the app's settings are not valid")
 
 // sendOrder sends the container's current order unless this stream has carried it before.
 func (s *orderStream) sendOrder(c *state.Instance, name string) error {

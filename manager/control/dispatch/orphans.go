@@ -61,7 +61,7 @@ func (s *orderStream) orphanRemoved(o state.Orphan, command state.Command) (stat
 			c.ID, c.Spec.Title = o.Container, o.Container
 		}
 		e = c.Event(uuid.NewString(), "orphan_removed",
-			"remove the orphaned Docker container {docker} of container {container} from the Docker host "+
+			"remove the orphaned Docker container {docker} of app {container} from the Docker host "+
 				"{node}", time.Now().UTC())
 		n, _, err := tx.Node(s.node)
 		e.Objects = append(e.Objects, state.EventObject{

@@ -150,7 +150,7 @@ func (p *placer) unfit(c *state.Instance, host schedule.Host) msg.Text {
 		host.Node.Availability = state.Active
 	}
 	if slices.Contains(p.transfers.StaleHosts(c), c.Node) {
-		return msg.New("%s has an outdated copy of the container's volume.", host.Node.Name)
+		return msg.New("%s has an outdated copy of the app's volume.", host.Node.Name)
 	}
 	want := p.want(c)
 	return schedule.Against(want, schedule.Without(want, p.transfers.Readmit(c, host)))
@@ -225,7 +225,7 @@ func (p *placer) retryElsewhere(ctx context.Context, c *state.Instance, from str
 			reason))
 	}
 	at := time.Now().UTC()
-	text := "The Docker host " + from + " cannot start the container. Retrying on " +
+	text := "The Docker host " + from + " cannot start the app. Retrying on " +
 		p.hosts[id].Node.Name + "."
 	_, err := p.d.node.Propose(ctx, &state.ContainerReported{
 		Container:  c.ID,

@@ -146,7 +146,7 @@ func TestDockerAway(t *testing.T) {
 		memory.Pass(time.Second)
 		away.Store(true)
 		memory.Pass(10 * time.Second)
-		require.Equal(t, "Its Docker Engine does not respond. Running apps are still served, but no new containers "+
+		require.Equal(t, "Its Docker Engine does not respond. Running apps are still served, but no new instances "+
 			"start on this host.",
 			strings.Join(msg.Strings(f.m1.Dispatcher.Warnings()["d1"]), ""))
 		require.Positive(t, f.m1.Hosts()["d1"].DockerAway)
@@ -310,7 +310,7 @@ func TestAnOrderThatCanNotBeMade(t *testing.T) {
 		f.requireOn(d1, "b")
 		require.Equal(t, state.Failed, f.read("a").Status.State)
 		require.False(t, f.read("a").Status.Pending())
-		require.Contains(t, f.log("a")[3], "the container's settings are not valid: ")
+		require.Contains(t, f.log("a")[3], "the app's settings are not valid: ")
 		f.act("a", state.Delete)
 		memory.Pass(time.Second)
 		require.Empty(t, f.read("a").ID, "it can be deleted all the same")

@@ -73,7 +73,7 @@ func TestPrivate_AnOldAgentIsReported(t *testing.T) {
 
 		f.open(spec.PerUser)
 		f.requireOn(host, "per user")
-		require.Equal(t, []string{"Its agent is too old to isolate per-user and seat instances, so other containers " +
+		require.Equal(t, []string{"Its agent is too old to isolate per-user and seat instances, so other instances " +
 			"of their project can connect to them. Upgrade the agent."}, msg.Strings(f.m1.Warnings()["d1"]))
 
 		session.Close()

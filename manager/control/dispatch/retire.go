@@ -40,7 +40,7 @@ func (l *leadership) retire(ctx context.Context, one *state.Instance) error {
 	}
 	action, why := state.Delete, msg.Key("The instance has been replaced and is being removed.")
 	if !one.InPool() {
-		action, why = state.Restart, msg.Key("The container is restarting with the deployed revision.")
+		action, why = state.Restart, msg.Key("The app is restarting with the deployed revision.")
 	}
 	_, err := l.d.node.Propose(ctx, &state.ActionScheduled{
 		Container:  one.ID,

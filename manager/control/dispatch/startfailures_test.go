@@ -43,8 +43,8 @@ func TestStart_IsTriedOnAnotherHost(t *testing.T) {
 		memory.Pass(time.Second)
 		f.requireOn(hosts[2], "c1")
 		require.Equal(t, []string{"Created", "Start",
-			"no space left on device", "The Docker host d0 cannot start the container. Retrying on d1.",
-			"no space left on device", "The Docker host d1 cannot start the container. Retrying on d2.",
+			"no space left on device", "The Docker host d0 cannot start the app. Retrying on d1.",
+			"no space left on device", "The Docker host d1 cannot start the app. Retrying on d2.",
 		}, f.log("c1"))
 	})
 }
@@ -128,7 +128,7 @@ func TestStart_FailsWhileTheLeaderDecides(t *testing.T) {
 		memory.Pass(5 * time.Second)
 		require.True(t, reported)
 		f.requireOn(d2, "b")
-		require.Contains(t, f.log("b"), "The Docker host d1 cannot start the container. Retrying on d2.")
+		require.Contains(t, f.log("b"), "The Docker host d1 cannot start the app. Retrying on d2.")
 	})
 }
 

@@ -325,8 +325,8 @@ func (p *placer) splitVolumesText(homes []string) (text msg.Text) {
 	for _, id := range homes {
 		names = append(names, p.d.store.NodeName(id))
 	}
-	return msg.New("The container's volumes are on different Docker hosts: %s. Kiosc cannot bring them "+
-		"together at the moment.", strings.Join(names, ", "))
+	return msg.New("The app's volumes are on different Docker hosts: %s. Kiosc cannot bring them together at the "+
+		"moment.", strings.Join(names, ", "))
 }
 
 // errVolumeBusy delays a start until its host has deleted an earlier volume with the same name, or a transfer has ended.

@@ -62,7 +62,7 @@ func (a *Archive) repair(ctx context.Context, now bool) (msg.Text, error) {
 	if err := a.state.View(list); err != nil || len(damaged) == 0 {
 		return "", err
 	}
-	return msg.New("Damaged images and bundles that could not be stored again: %d.", len(damaged)), nil
+	return msg.New("Damaged images and code uploads that could not be stored again: %d.", len(damaged)), nil
 }
 
 // dropMarks drops the marks that nothing refers to. It first deletes their corrupt objects, which an upload's

@@ -60,7 +60,7 @@ func (a *Archive) save(ctx context.Context, store blob.Store, w *wanted) error {
 	case !asked || outdated:
 		return errNoHost
 	}
-	return msg.Error("no connected Docker host has it; start the container to pull it again")
+	return msg.Error("no connected Docker host has it; start the app to pull it again")
 }
 
 // hosts returns the Docker hosts that are not down.

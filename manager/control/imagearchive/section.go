@@ -48,7 +48,7 @@ func (a *Archive) Verify(ctx context.Context, store blob.Store, full bool, repor
 			records = append(records, record{i.Project, msg.New("the image %s", state.ShortImage(i.Name)), i.Blobs()})
 			return true
 		}), tx.EachBundle("", func(b state.Bundle) bool {
-			records = append(records, record{b.Project, msg.New("the bundle %s", human.ID(b.ID)), b.Blobs()})
+			records = append(records, record{b.Project, msg.New("the code %s", human.ID(b.ID)), b.Blobs()})
 			return true
 		}))
 	})

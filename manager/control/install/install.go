@@ -146,12 +146,12 @@ func (i *Installer) recorded(ctx context.Context, r *request) (b state.Bundle, o
 	case id == "":
 	case r.container.Version != nil: // after an import, the image can have another ID
 		if b, ok, err = i.find(r.in.Project, id); err == nil && !ok {
-			err = fault.New(fault.Conflict, "The dependencies of this version are no longer stored. Import its "+
-				"archive, or publish a new version.")
+			err = fault.New(fault.Conflict, "The dependencies of this published version are no longer stored. Import "+
+				"its archive, or publish a new version.")
 		} else if err == nil && !r.fitsRecorded(&b) {
-			err = fault.New(fault.Conflict, msg.New("The dependencies of this version were not installed for the CPU "+
-				"architecture of the Docker host %s. Publish a new version, or ask an administrator for a host like "+
-				"the one on which it was published.", r.host.name))
+			err = fault.New(fault.Conflict, msg.New("The dependencies of this published version were not installed "+
+				"for the CPU architecture of the Docker host %s. Publish a new version, or ask an administrator for a "+
+				"host like the one on which it was published.", r.host.name))
 		}
 	case r.builds || r.sameImage():
 		b, ok, err = i.findComplete(ctx, r.in.Project, id)

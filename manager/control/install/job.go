@@ -180,10 +180,10 @@ func explain(job *transfer.Install, r transfer.InstallResult) msg.Text {
 		return msg.New("The installation of the dependencies was stopped after %s. Remove packages, or ask an "+
 			"administrator to raise the time limit.", msg.Duration(job.Timeout))
 	case r.TooLarge:
-		return msg.New("The installation of the dependencies exceeded its disk limit of %s. Remove packages, or "+
-			"check the container's writable layer size limit.", msg.Bytes(job.MaxDisk))
+		return msg.New("The installation of the dependencies exceeded its disk limit of %s. Remove packages, or check "+
+			"the app's writable layer size limit.", msg.Bytes(job.MaxDisk))
 	case r.OutOfMemory:
-		return "The installation of the dependencies ran out of memory. Raise the container's memory limit."
+		return "The installation of the dependencies ran out of memory. Raise the app's memory limit."
 	}
 	return msg.New("The dependencies could not be installed: the install command exited with code %d. Check its "+
 		"output in the log, correct the lock file, and deploy again.", r.ExitCode)

@@ -90,7 +90,7 @@ func (i *Installer) await(ctx context.Context, r *request) error {
 func (i *Installer) request(ctx context.Context, r *request) error {
 	for attempt := 1; ctx.Err() == nil; attempt++ {
 		event := r.in.Event(uuid.NewString(), "container_install",
-			msg.New("install the dependencies of container {container}"), time.Now().UTC())
+			msg.New("install the dependencies of app {container}"), time.Now().UTC())
 		_, err := i.kind.Do(ctx, operation.Request[installation]{
 			Input: r.installation(),
 			Key:   r.installation().key(),

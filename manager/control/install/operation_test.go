@@ -93,7 +93,7 @@ func TestOperation_AnotherAppRepeatsAFailedOne(t *testing.T) {
 	require.NoError(t, <-b)
 	all := f.operations()
 	require.Len(t, all, 2)
-	require.Equal(t, "The installation of the dependencies ran out of memory. Raise the container's memory limit.",
+	require.Equal(t, "The installation of the dependencies ran out of memory. Raise the app's memory limit.",
 		all[1].Failure.Message.String())
 	require.ElementsMatch(t, []state.EventStatus{state.EventFailed, state.EventOK}, f.events())
 }

@@ -19,7 +19,7 @@ func (c *Controller) StopInactive(ctx context.Context) (summary msg.Text, err er
 	names, looked, err := c.stopUnused(ctx, func(one *state.Unit) time.Duration {
 		return time.Duration(min(one.Spec().InactivityDays, c.cfg.MaxInactivity())) * 24 * time.Hour
 	})
-	summary = msg.New("%d running containers", looked)
+	summary = msg.New("%d running apps", looked)
 	if len(names) > 0 {
 		summary = msg.New("%s, %d stopped (%s)", summary, len(names), listed(names))
 	}
@@ -65,11 +65,10 @@ func (c *Controller) StopExpired(ctx context.Context) (summary msg.Text, err err
 		life := msg.Duration(time.Duration(over[i].Spec().Lifetime) * time.Second)
 		done, _, err := c.request(ctx, ofUnit(&over[i]), actionRequest{
 			action: over[i].End,
-			why: msg.Join(" ", msg.New("The container was stopped because it reached its maximum lifetime of "+
-				"%s.", life),
+			why: msg.Join(" ", msg.New("The app was stopped because it reached its maximum lifetime of %s.", life),
 				over[i].StorageWarning()),
 			event: "container_expired",
-			tale:  msg.New("stop container {container} after its maximum lifetime of %s", life),
+			tale:  msg.New("stop app {container} after its maximum lifetime of %s", life),
 		})
 		if err != nil {
 			return "", err
@@ -78,7 +77,7 @@ func (c *Controller) StopExpired(ctx context.Context) (summary msg.Text, err err
 			old++
 		}
 	}
-	return sentence(msg.New("%d running containers with an idle timeout in minutes", looked),
+	return sentence(msg.New("%d running apps with an idle timeout in minutes", looked),
 		count{len(unused), msg.New("%d stopped", len(unused))},
 		count{old, msg.New("%d stopped at their maximum lifetime", old)}), nil
 }
@@ -119,10 +118,10 @@ func (c *Controller) stopUnused(ctx context.Context, threshold func(*state.Unit)
 		one := &unused[i]
 		done, _, err := c.request(ctx, ofUnit(one), actionRequest{
 			action: one.End,
-			why: msg.Join(" ", msg.New("The container was stopped because the app was idle for %s.",
+			why: msg.Join(" ", msg.New("The app was stopped because it was idle for %s.",
 				span(threshold(one))), one.StorageWarning()),
 			event: "container_inactive",
-			tale:  msg.New("stop container {container} because it was idle for %s", span(threshold(one))),
+			tale:  msg.New("stop app {container} because it was idle for %s", span(threshold(one))),
 		})
 		if err != nil {
 			return stopped, looked, err

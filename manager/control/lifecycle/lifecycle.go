@@ -155,7 +155,7 @@ func (c *Controller) giveUp(ctx context.Context, one *state.Instance) error {
 		why = "it does not respond at its heartbeat URL"
 	}
 	e := one.Event(uuid.NewString(), "container_given_up",
-		msg.New("stop retrying container {container} after %d retries: %s", one.Status.Retries, why), c.now())
+		msg.New("stop retrying app {container} after %d retries: %s", one.Status.Retries, why), c.now())
 	e.Status = state.EventFailed
 	_, err := c.propose(ctx, &state.RetriesGivenUp{Container: one.ID, Generation: one.Status.Generation, At: e.Time}, e)
 	return err
@@ -208,8 +208,8 @@ func (c *Controller) Sync(ctx context.Context) (summary msg.Text, err error) {
 		done, refused, err := c.request(ctx, ofInstance(one), actionRequest{action: action, retry: true,
 			why: msg.New("Syncing last registered container state (%s) with current Docker state (%s)",
 				msg.Enum(one.Status.Expected()), msg.Enum(one.Status.State)),
-			event: "container_retry", tale: msg.New("%s container {container}, retry %d of %d: its state is %s "+
-				"instead of %s", msg.Enum(action), one.Status.Retries+1, one.Spec.MaxRetries,
+			event: "container_retry", tale: msg.New("%s app {container}, retry %d of %d: its state is %s instead of "+
+				"%s", msg.Enum(action), one.Status.Retries+1, one.Spec.MaxRetries,
 				msg.Enum(one.Status.State), msg.Enum(one.Status.Expected()))})
 		switch {
 		case err != nil:
@@ -221,7 +221,7 @@ func (c *Controller) Sync(ctx context.Context) (summary msg.Text, err error) {
 		}
 	}
 	silent, err := c.restartUnresponsive(ctx)
-	return sentence(msg.New("%d containers are not in their desired state", differ),
+	return sentence(msg.New("%d instances are not in their desired state", differ),
 		count{repeated, msg.New("%d retried", repeated)},
 		count{waiting, msg.New("%d waiting", waiting)},
 		count{given, msg.New("%d out of retries", given)},

@@ -202,9 +202,9 @@ func (f *fixture) sync() string {
 func TestWhatEndedIsStartedAgainWithLongerAndLongerWaits(t *testing.T) {
 	f := newFixture(t)
 	f.container("c1", state.Start, state.Exited, 170*time.Second, nil)
-	require.Equal(t, "1 containers are not in their desired state, 1 waiting", f.sync())
+	require.Equal(t, "1 instances are not in their desired state, 1 waiting", f.sync())
 	f.container("c2", state.Start, state.Exited, 190*time.Second, nil)
-	require.Equal(t, "2 containers are not in their desired state, 1 retried, 1 waiting", f.sync())
+	require.Equal(t, "2 instances are not in their desired state, 1 retried, 1 waiting", f.sync())
 	c := f.read("c2")
 	require.True(t, c.Status().Pending())
 	require.Equal(t, 1, c.Status().Retries)
@@ -242,39 +242,38 @@ func TestWhatEndedIsStartedAgainWithLongerAndLongerWaits(t *testing.T) {
 func TestALeaderWithAWrongClock_HoldsUpNoRetry(t *testing.T) {
 	f := newFixture(t)
 	f.container("c1", state.Start, state.Exited, -10*day, nil)
-	require.Equal(t, "1 containers are not in their desired state, 1 retried", f.sync())
+	require.Equal(t, "1 instances are not in their desired state, 1 retried", f.sync())
 	f.container("c2", state.Start, state.Exited, -10*time.Second, nil)
-	require.Equal(t, "1 containers are not in their desired state, 1 waiting", f.sync(), "clocks differ a little")
+	require.Equal(t, "1 instances are not in their desired state, 1 waiting", f.sync(), "clocks differ a little")
 }
 
 func TestThereIsAnEndToRetries(t *testing.T) {
 	f := newFixture(t)
 	f.container("c1", state.Start, state.Exited, day, nil)
 	for i := range 3 {
-		require.Equal(t, "1 containers are not in their desired state, 1 retried", f.sync())
+		require.Equal(t, "1 instances are not in their desired state, 1 retried", f.sync())
 		require.Equal(t, i+1, f.read("c1").Status().Retries)
 		f.done("c1", state.Failed, day)
 	}
 	for range 2 {
-		require.Equal(t, "1 containers are not in their desired state, 1 out of retries", f.sync())
+		require.Equal(t, "1 instances are not in their desired state, 1 out of retries", f.sync())
 	}
 	require.False(t, f.read("c1").Status().Pending())
 	require.Equal(t, "Given up after 3 of 3 retries. Start the container to have it tried again.", f.lastLine("c1"))
 	require.Equal(t, []string{
-		"container_retry SUBMIT: start container App c1, retry 1 of 3: its state is exited instead of running",
-		"container_retry SUBMIT: start container App c1, retry 2 of 3: its state is failed instead of running",
-		"container_retry SUBMIT: start container App c1, retry 3 of 3: its state is failed instead of running",
-		"container_given_up FAILED: stop retrying container App c1 after 3 retries: its state is failed instead of " +
-			"running",
+		"container_retry SUBMIT: start app App c1, retry 1 of 3: its state is exited instead of running",
+		"container_retry SUBMIT: start app App c1, retry 2 of 3: its state is failed instead of running",
+		"container_retry SUBMIT: start app App c1, retry 3 of 3: its state is failed instead of running",
+		"container_given_up FAILED: stop retrying app App c1 after 3 retries: its state is failed instead of running",
 	}, f.told())
 	require.Equal(t, []state.EventStatus{state.EventFailed, state.EventFailed, state.EventFailed}, f.ends())
 
 	// Once somebody has acted it begins anew.
 	f.act("c1", state.Start, state.Failed, day)
-	require.Equal(t, "1 containers are not in their desired state, 1 retried", f.sync())
+	require.Equal(t, "1 instances are not in their desired state, 1 retried", f.sync())
 
 	f.container("never", state.Start, state.Exited, day, func(s *spec.Spec) { s.MaxRetries = 0 })
-	require.Equal(t, "1 containers are not in their desired state, 1 out of retries", f.sync())
+	require.Equal(t, "1 instances are not in their desired state, 1 out of retries", f.sync())
 	require.NotContains(t, f.lastLine("never"), "Given up")
 }
 
@@ -377,22 +376,20 @@ func TestUnusedAppsAreStopped(t *testing.T) {
 	f.container("tab", state.Start, state.Running, 20*day, nil) // an open tab asks for news
 	f.used["tab"], f.net["tab"] = 2, 1<<20
 
-	require.Equal(t, "8 running containers, 4 stopped (App abandoned, App never-visited, App paused, App "+
-		"tab)", f.inactive())
+	require.Equal(t, "8 running apps, 4 stopped (App abandoned, App never-visited, App paused, App tab)", f.inactive())
 	for id, stopped := range map[string]bool{"never-visited": true, "young": false, "abandoned": true, "visited": false,
 		"paused": true, "stopped": false, "computing": false, "loading": false, "tab": true} {
 		require.Equal(t, stopped, f.read(id).Status().Pending(), id)
 	}
-	require.Equal(t, "The container was stopped because the app was idle for 7 days."+noVolume,
+	require.Equal(t, "The app was stopped because it was idle for 7 days."+noVolume,
 		f.lastLine("abandoned"))
 	require.Equal(t, state.Stop, f.read("abandoned").Status().Action)
 	require.Len(t, f.told(), 4)
-	require.Contains(t, f.told(), "container_inactive SUBMIT: stop container App abandoned because it was idle for 7 "+
-		"days")
+	require.Contains(t, f.told(), "container_inactive SUBMIT: stop app App abandoned because it was idle for 7 days")
 
 	// What is known of a computation outlives the leader's memory of it.
 	clear(f.used)
-	require.Equal(t, "4 running containers", f.inactive())
+	require.Equal(t, "4 running apps", f.inactive())
 }
 
 // TestAppsInReviewGoOn has two apps that nobody has used, and a link for a review to each, of which one has ended.
@@ -404,7 +401,7 @@ func TestAppsInReviewGoOn(t *testing.T) {
 		f.node.Do(&state.LinkCreated{Link: state.Link{ID: id, Hash: []byte(id), Container: id, Label: "Journal", Review: true,
 			MaxVisitors: 1, CreatedAt: ago(10 * day), ExpiresAt: ago(end)}})
 	}
-	require.Equal(t, "2 running containers, 1 stopped (App reviewed)", f.inactive())
+	require.Equal(t, "2 running apps, 1 stopped (App reviewed)", f.inactive())
 }
 
 func TestAThresholdInMinutes(t *testing.T) {
@@ -416,9 +413,9 @@ func TestAThresholdInMinutes(t *testing.T) {
 	f.container("computing", state.Start, state.Running, time.Hour, half)
 	f.used["computing"] = 300
 	f.container("days", state.Start, state.Running, 6*day, nil)
-	require.Equal(t, "3 running containers with an idle timeout in minutes, 1 stopped", f.expired())
+	require.Equal(t, "3 running apps with an idle timeout in minutes, 1 stopped", f.expired())
 	require.True(t, f.read("unused").Status().Pending())
-	require.Equal(t, "The container was stopped because the app was idle for 30 minutes."+noVolume,
+	require.Equal(t, "The app was stopped because it was idle for 30 minutes."+noVolume,
 		f.lastLine("unused"))
 }
 
@@ -429,13 +426,11 @@ func TestALifetimeEnds(t *testing.T) {
 	f.visit("old", 0)
 	f.used["old"] = 300
 	f.container("young", state.Start, state.Running, 59*time.Minute, hour)
-	require.Equal(t, "0 running containers with an idle timeout in minutes, 1 stopped at their maximum "+
-		"lifetime", f.expired())
+	require.Equal(t, "0 running apps with an idle timeout in minutes, 1 stopped at their maximum lifetime", f.expired())
 	require.True(t, f.read("old").Status().Pending())
-	require.Equal(t, "The container was stopped because it reached its maximum lifetime of 1 h."+noVolume,
+	require.Equal(t, "The app was stopped because it reached its maximum lifetime of 1 h."+noVolume,
 		f.lastLine("old"))
-	require.Equal(t, []string{"container_expired SUBMIT: stop container App old after its maximum lifetime of 1 " +
-		"h"}, f.told())
+	require.Equal(t, []string{"container_expired SUBMIT: stop app App old after its maximum lifetime of 1 h"}, f.told())
 	f.done("old", state.Exited, 0)
 	require.Equal(t, []state.EventStatus{state.EventOK}, f.ends())
 }

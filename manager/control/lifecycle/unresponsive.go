@@ -36,8 +36,8 @@ func (c *Controller) restartUnresponsive(ctx context.Context) (restarted int, er
 		done, _, err := c.request(ctx, ofInstance(one), actionRequest{action: state.Restart, retry: true, silent: true,
 			why: msg.New("The app has not responded at its heartbeat URL for %s. Restarting it.",
 				msg.Duration(now.Sub(one.Status.SilentSince).Round(time.Minute))),
-			event: "container_retry", tale: msg.New("restart container {container}, retry %d of %d: it does not "+
-				"respond at its heartbeat URL", one.Status.Retries+1, one.Spec.MaxRetries)})
+			event: "container_retry", tale: msg.New("restart app {container}, retry %d of %d: it does not respond at "+
+				"its heartbeat URL", one.Status.Retries+1, one.Spec.MaxRetries)})
 		if err != nil {
 			return restarted, err
 		}

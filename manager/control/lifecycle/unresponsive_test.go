@@ -46,7 +46,7 @@ func TestAppsThatDoNotAnswerAreRestarted(t *testing.T) {
 	delete(f.visited, "unknown")
 	f.container("answers", state.Start, state.Running, day, nil)
 
-	require.Equal(t, "0 containers are not in their desired state, 2 restarted because they did not respond", f.sync())
+	require.Equal(t, "0 instances are not in their desired state, 2 restarted because they did not respond", f.sync())
 	for id, restarted := range map[string]bool{"hangs": true, "just-now": false, "serves": false, "served": true,
 		"computes": false,
 		"unknown":  false, "answers": false} {
@@ -75,9 +75,9 @@ func TestRestartsOfSilentAppsBackOff(t *testing.T) {
 	for range 2 {
 		require.NotContains(t, f.sync(), "restarted")
 	}
-	require.Equal(t, "Kiosc gave up after 3 of 3 retries. Restart the container to try again.", f.lastLine("c1"))
-	require.Equal(t, "container_given_up FAILED: stop retrying container App c1 after 3 retries: it does not respond "+
-		"at its heartbeat URL", f.told()[3])
+	require.Equal(t, "Kiosc gave up after 3 of 3 retries. Restart the app to try again.", f.lastLine("c1"))
+	require.Equal(t, "container_given_up FAILED: stop retrying app App c1 after 3 retries: it does not respond at its "+
+		"heartbeat URL", f.told()[3])
 	require.Equal(t, state.Running, f.read("c1").Status().State)
 }
 

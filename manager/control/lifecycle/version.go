@@ -25,7 +25,7 @@ func (c *Controller) startReviewed(ctx context.Context, now time.Time) error {
 			action: state.Start,
 			why:    "The version is being started because it has an active review link.",
 			event:  "container_review",
-			tale:   "start container {container} because it has an active review link",
+			tale:   "start app {container} because it has an active review link",
 		})
 	}
 	return err

@@ -84,7 +84,7 @@ func Pick(c Want, hosts []Host) (id string, reason msg.Text) {
 		if n := len(against) - maxReasons; n > 0 {
 			against = append(against[:maxReasons], msg.New("%d more hosts are also unsuitable.", n))
 		}
-		return "", msg.New("No Docker host can run the container at the moment. %s", msg.Join(" ", against...))
+		return "", msg.New("No Docker host can run the app at the moment. %s", msg.Join(" ", against...))
 	}
 	image := imageRank(c, fitting)
 	best := slices.MinFunc(fitting, func(a, b Host) int {
@@ -147,7 +147,7 @@ func against(c Want, h Host) (kind Obstacle, text msg.Text) {
 	elsewhere := func(home string) bool { return home != n.ID }
 	switch {
 	case slices.ContainsFunc(c.Homes, elsewhere):
-		return Volumes, msg.New("%s does not have the container's volumes.", n.Name)
+		return Volumes, msg.New("%s does not have the app's volumes.", n.Name)
 	case n.Health == state.Down:
 		return Down, msg.New("%s is down.", n.Name)
 	case h.Away != "":

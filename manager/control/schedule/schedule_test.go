@@ -105,8 +105,8 @@ func TestPick(t *testing.T) {
 		"last where starts fail":    {hosts: []schedule.Host{host("a", shaky), host("b", active(9))}, id: "b"},
 		"rather there than nowhere": {hosts: []schedule.Host{host("a", shaky), host("b", full)}, id: "a"},
 		"volumes on two hosts": {homes: []string{"a", "b"}, hosts: []schedule.Host{host("a", nil), host("b", nil)},
-			reasons: []string{"host-a does not have the container's volumes",
-				"host-b does not have the container's volumes"}},
+			reasons: []string{"host-a does not have the app's volumes",
+				"host-b does not have the app's volumes"}},
 		"none that has ever been": {reasons: []string{"No Docker host has joined yet."}},
 		"none, host by host": {
 			want:  state.Instance{Spec: spec.Spec{Constraints: []string{"node.labels.gpu == true"}}},

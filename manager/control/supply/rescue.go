@@ -118,7 +118,7 @@ func (s *Supplier) rescueFrom(ctx context.Context, node string, targets []schedu
 		}
 		if err := s.rescueImage(ctx, n, targets, progress); err != nil {
 			remaining++
-			warning = msg.New("The image %s of the container %s exists only on this host, and could not be copied: %s.",
+			warning = msg.New("The image %s of the app %s exists only on this host, and could not be copied: %s.",
 				n.image.Name, n.app.Spec.Title, err)
 		}
 	}
@@ -144,7 +144,7 @@ func (s *Supplier) rescueImage(ctx context.Context, n neededImage, targets []sch
 		case err == nil && fits:
 			_, err = s.images.Ensure(ctx, r)
 		case err == nil:
-			_, err = s.images.Copy(ctx, r, "no Docker host can run the container")
+			_, err = s.images.Copy(ctx, r, "no Docker host can run the app")
 		}
 		if err == nil {
 			break

@@ -36,7 +36,7 @@ type snapshot struct {
 	unstartable error
 }
 
-var errWithdrawn = fault.New(fault.NotFound, "There is no such version.")
+var errWithdrawn = fault.New(fault.NotFound, "There is no such published version.")
 
 func (c *Checker) read(id string) (s snapshot, err error) {
 	err = c.cfg.Store.View(func(tx *state.Tx) (err error) {

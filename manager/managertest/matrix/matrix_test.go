@@ -269,7 +269,7 @@ func judge(r *http.Response, text string, op *operation) verdict {
 			return verdict(text)
 		case out.Results[0].Submitted:
 			return allowed
-		case strings.HasPrefix(out.Results[0].Detail, "The container does not exist"):
+		case strings.HasPrefix(out.Results[0].Detail, "The app does not exist"):
 			return notThere
 		}
 		return refused

@@ -149,7 +149,7 @@ func (b *initializer) initializeDemo(ctx context.Context, owner string) error {
 		},
 	}})
 	if err != nil {
-		return fmt.Errorf("creating the demo container: %w", err)
+		return fmt.Errorf("creating the demo app: %w", err)
 	}
 	return nil
 }

@@ -141,7 +141,7 @@ func (w *Monitor) Warnings() []msg.Text {
 	case Low:
 		return []msg.Text{msg.New(
 			"The disk with %s is nearly full: %s of %s are free. Free up disk space. Until then, all managers reject "+
-				"uploads and drop container log lines.", w.dir, free, total)}
+				"uploads and drop app log lines.", w.dir, free, total)}
 	case Full:
 		return []msg.Text{msg.New(
 			"The disk with %s is full: %s of %s are free. Free up disk space. Until then, changes fail on this "+

@@ -70,7 +70,7 @@ func New(cfg Config) *Service {
 	return &Service{cfg: cfg, store: cfg.Node.Store(), searches: make(chan struct{}, maxSearches)}
 }
 
-var errNoContainer = fault.New(fault.NotFound, "The container does not exist, or you do not have access to it.")
+var errNoContainer = fault.New(fault.NotFound, "The app does not exist, or you do not have access to it.")
 
 // container looks up a container, or an own instance of a visitor, for an actor with a right.
 func (s *Service) container(a auth.Actor, id string, right auth.Right) (c state.Container, err error) {

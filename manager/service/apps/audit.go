@@ -15,7 +15,7 @@ type Access struct {
 
 // The accesses whose denial is recorded.
 var (
-	Visit         = Access{"container_access", "open the app of {container}"}
+	Visit         = Access{"container_access", "open app {container}"}
 	LogRead       = Access{"log_read", "read the log of {container}"}
 	LogDownload   = Access{"log_download", "download the log of {container}"}
 	CodeDownload  = Access{"bundle_download", "download the code of {container}"}

@@ -41,9 +41,9 @@ func (s *Service) ActAll(ctx context.Context, a auth.Actor, ids []string, action
 	case !known:
 		return nil, fault.New(fault.Invalid, "The bulk action must be start, stop, restart or delete.")
 	case len(ids) == 0:
-		return nil, fault.New(fault.Invalid, "Select at least one container.")
+		return nil, fault.New(fault.Invalid, "Select at least one app.")
 	case len(ids) > MaxSelection:
-		return nil, fault.New(fault.Invalid, msg.New("Select at most %d containers.", MaxSelection))
+		return nil, fault.New(fault.Invalid, msg.New("Select at most %d apps.", MaxSelection))
 	}
 	var outcomes []Outcome
 	seen := make(map[string]bool, len(ids))

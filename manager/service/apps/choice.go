@@ -108,8 +108,8 @@ func includes(all, some map[string]string) bool {
 }
 
 // ErrOtherValues refuses to leave or restart an instance without the user's confirmation.
-var ErrOtherValues = fault.New(fault.Conflict, "Your instance of this app has other parameter values. To switch, "+
-	"open this URL in a browser, or run kiosc container open with --replace.")
+var ErrOtherValues = fault.New(fault.Conflict, "Your instance of this app has other parameter values. To switch, open "+
+	"this URL in a browser, or run kiosc app open with --replace.")
 
 // Detour is the refusal of a request whose parameter values the user has no running instance for.
 type Detour struct {

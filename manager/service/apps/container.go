@@ -318,7 +318,7 @@ func (s *Service) CreateContainer(ctx context.Context, a auth.Actor, project str
 	}
 	return timeline.Act[state.Container](ctx, s.cfg.Timeline,
 		&state.ContainerCreated{Container: created, User: a.User.Name, Via: a.Via(), Deploy: in.Deploy, DraftOf: draftOf},
-		ContainerEvent(a, &c, "create_container", "create container {container}"))
+		ContainerEvent(a, &c, "create_container", "create app {container}"))
 }
 
 // UpdateContainer gives a container a new definition. One that runs or is paused is restarted where that is
@@ -333,9 +333,9 @@ func (s *Service) UpdateContainer(ctx context.Context, a auth.Actor, id string, 
 	if err := s.define(a, &c, in); err != nil {
 		return c, false, err
 	}
-	before, e := c.Status.Generation, ContainerEvent(a, &c, "update_container", "update container {container}")
+	before, e := c.Status.Generation, ContainerEvent(a, &c, "update_container", "update app {container}")
 	if in.Deploy {
-		e = ContainerEvent(a, &c, "deploy_container", "deploy container {container}")
+		e = ContainerEvent(a, &c, "deploy_container", "deploy app {container}")
 	}
 	round := c.Round
 	c, err = timeline.Act[state.Container](ctx, s.cfg.Timeline,
@@ -406,21 +406,21 @@ func (s *Service) Act(ctx context.Context, a auth.Actor, id string, action state
 // request stores the wish. via is how it came, for the container's log.
 func (s *Service) request(ctx context.Context, a auth.Actor, c state.Workload, action state.Action,
 	via string) (state.Workload, error) {
-	e := ContainerEvent(a, &c.Container, "container_task", msg.New("%s container {container}", msg.Enum(action)))
+	e := ContainerEvent(a, &c.Container, "container_task", msg.New("%s app {container}", msg.Enum(action)))
 	e.Status = state.EventSubmit
 	req := &state.ActionRequested{Container: c.ID, Action: action, User: a.User.Name, Via: via, Time: e.Time,
 		MinDelay: s.cfg.ActionMinDelay(), Event: e.ID}
 	if action == state.UpdateImage {
 		req.Action, req.NewImage = state.Restart, true
-		e.Description = msg.Key("update image of container {container}")
+		e.Description = msg.Key("update image of app {container}")
 	}
 	got, err := timeline.Act[any](ctx, s.cfg.Timeline, req, e)
 	if err != nil {
 		return c, err
 	}
 	if cooling, ok := got.(state.CoolingDown); ok {
-		return c, fault.New(fault.TooMany, msg.New("Someone changed this container less than %s ago, so your action "+
-			"was not performed. Check its current state and try again.", msg.Duration(cooling.MinDelay)))
+		return c, fault.New(fault.TooMany, msg.New("Someone changed this app less than %s ago, so your action was not "+
+			"performed. Check its current state and try again.", msg.Duration(cooling.MinDelay)))
 	}
 	c, _ = got.(state.Workload)
 	return c, nil
@@ -453,8 +453,8 @@ func (s *Service) Open(ctx context.Context, a auth.Actor, id string, values map[
 }
 
 // ErrStillDeleting says that a deletion takes longer than its caller waited.
-var ErrStillDeleting = fault.New(fault.Unavailable, "The container is still being deleted. It will be removed when "+
-	"its Docker host responds.")
+var ErrStillDeleting = fault.New(fault.Unavailable, "The app is still being deleted. It will be removed when its "+
+	"Docker host responds.")
 
 // Delete asks for a container's removal and waits until it is gone, but not longer than the container's timeout: then
 // the error is ErrStillDeleting. It has code Conflict where Docker failed to remove it.

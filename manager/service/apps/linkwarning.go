@@ -22,7 +22,7 @@ func linkWarning(tx *state.Tx, c *state.Workload) (msg.Text, error) {
 	}
 	var warning msg.Text
 	if review > 0 && c.Container.Version != nil {
-		warning = "This version has an active review link, so Kiosc will start it again within a minute."
+		warning = "This published version has an active review link, so Kiosc will start it again within a minute."
 	} else if review > 0 {
 		warning = msg.Plural(review,
 			"This app has %d active review link. Reviewers cannot start a stopped app, so they will be locked out.",

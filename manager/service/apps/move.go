@@ -61,8 +61,8 @@ func (s *Service) Move(ctx context.Context, a auth.Actor, id, project string) (s
 		return c, err
 	}
 	// Neither project's event names the other project, whose existence may be confidential.
-	left := ContainerEvent(a, &c, "move_container", "move container {container} to another project")
-	arrived := ContainerEvent(a, &c, "move_container", "move container {container} from another project")
+	left := ContainerEvent(a, &c, "move_container", "move app {container} to another project")
+	arrived := ContainerEvent(a, &c, "move_container", "move app {container} from another project")
 	arrived.Project = project
 	move, err := state.Record(left, &state.ContainerMoved{
 		Container: id,
@@ -84,7 +84,7 @@ func (s *Service) Move(ctx context.Context, a auth.Actor, id, project string) (s
 
 // siteMoveEvent names both projects. It belongs to neither, so only administrators see it.
 func (s *Service) siteMoveEvent(a auth.Actor, c *state.Container, target string) (state.Event, error) {
-	e := ContainerEvent(a, c, "move_container_projects", "move container {container} from {from} to {to}")
+	e := ContainerEvent(a, c, "move_container_projects", "move app {container} from {from} to {to}")
 	e.Project = ""
 	err := s.store.View(func(tx *state.Tx) error {
 		from, _, errFrom := tx.Project(c.Project)

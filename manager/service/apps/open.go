@@ -188,7 +188,7 @@ func orElse(err, other error) error {
 	return other
 }
 
-var errNotRunning = fault.New(fault.Conflict, "The container is not running.")
+var errNotRunning = fault.New(fault.Conflict, "The app is not running.")
 
 // WhomToAsk says in a sentence who can help the visitors of an app that doesn't answer; it is empty where nobody is
 // known. visitor is the name of who asks.

@@ -124,8 +124,7 @@ func (s *Service) refreshResult(a auth.Actor, one *client.CleanupResult, last bo
 	case err != nil:
 		return err
 	case view.Rollout.Outcome == state.OutcomeFailed:
-		one.Detail = "The action failed. " + cmp.Or(view.Rollout.Reason.String(), "See the container's log for "+
-			"details.")
+		one.Detail = "The action failed. " + cmp.Or(view.Rollout.Reason.String(), "See the app's log for details.")
 	case view.Rollout.Outcome != state.OutcomePending:
 		one.Done = true
 	case last:

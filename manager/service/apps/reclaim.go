@@ -41,7 +41,7 @@ func (s *Service) makeRoom(ctx context.Context, c *state.Container) (underWay bo
 
 func (s *Service) reclaim(ctx context.Context, r state.Reclaim, forContainer string) (bool, error) {
 	e := r.Instance.Event(uuid.NewString(), "instance_reclaimed",
-		msg.New("remove an instance of container {container} for waiting users. %s", r.Reason), timeline.Now())
+		msg.New("remove an instance of app {container} for waiting users. %s", r.Reason), timeline.Now())
 	e.Status = state.EventOK
 	return timeline.Act[bool](ctx, s.cfg.Timeline,
 		&state.InstanceReclaimed{Instance: r.Instance.ID, Container: forContainer, At: e.Time}, e)
@@ -107,7 +107,7 @@ func (s *Service) releaseRevoked(ctx context.Context, c *state.Container) (relea
 	for i := 0; i < len(revoked) && err == nil; i++ {
 		seat := revoked[i]
 		e := ContainerEvent(auth.Actor{}, c, "seat_released",
-			msg.New("release the seat of %s in container {container}: the user no longer has access", seat.UserName))
+			msg.New("release the seat of %s in app {container}: the user no longer has access", seat.UserName))
 		var done bool
 		done, err = timeline.Act[bool](ctx, s.cfg.Timeline,
 			&state.SeatReleased{Instance: seat.Instance, User: seat.User, At: e.Time}, e)

@@ -111,7 +111,7 @@ func (h History) rollbackTarget(number uint64) (Version, error) {
 		return target, state.ErrNoRevision
 	case number > 0:
 		return target, fault.New(fault.NotFound,
-			msg.New("Revision %d is no longer available. Choose one from the container's history.", number))
+			msg.New("Revision %d is no longer available. Choose one of the app's revisions.", number))
 	}
 	// A failed deployment and its automatic restore leave the app as it was, so neither counts.
 	current := h[0].Number
@@ -123,7 +123,7 @@ func (h History) rollbackTarget(number uint64) (Version, error) {
 			return v, nil
 		}
 	}
-	return target, fault.New(fault.Conflict, "This container has no earlier revision.")
+	return target, fault.New(fault.Conflict, "This app has no earlier revision.")
 }
 
 // rollbackConflict detects a repeated request. It also anticipates the errors that the state would report for fields of
@@ -135,13 +135,13 @@ func rollbackConflict(c *state.Container, current, target *state.Revision, sibli
 	case current.Restores == target.Number && c.Status.Pinned == target.Resolved && !c.Status.Differs() &&
 		!c.Status.RestartFailed():
 		return fault.New(fault.Conflict,
-			msg.New("The container has already been rolled back to revision %d.", target.Number))
+			msg.New("The app has already been rolled back to revision %d.", target.Number))
 	case !deploys && c.Spec.Mode() != target.Mode() && (c.Status.Active() || c.Status.Pending()):
 		return fault.New(fault.Conflict,
-			msg.New("Revision %d has a different instance mode. Stop the container, then roll back.", target.Number))
+			msg.New("Revision %d has a different instance mode. Stop the app, then roll back.", target.Number))
 	case slices.ContainsFunc(siblings, hasTitle):
-		return fault.New(fault.Conflict, msg.New("Another container in this project now has the title \"%s\". Rename "+
-			"that container, then roll back.", target.Title))
+		return fault.New(fault.Conflict, msg.New("Another app in this project now has the title \"%s\". Rename that "+
+			"app, then roll back.", target.Title))
 	}
 	return nil
 }
@@ -162,7 +162,7 @@ func (s *Service) Rollback(ctx context.Context, a auth.Actor, id string, in Roll
 	case p.Conflict != nil:
 		return p, p.Conflict
 	case in.Current != 0 && in.Current != c.Revision:
-		return p, fault.New(fault.Conflict, msg.New("The container has changed and is now at revision %d. Review the "+
+		return p, fault.New(fault.Conflict, msg.New("The app has changed and is now at revision %d. Review the "+
 			"differences, then try again.", c.Revision))
 	}
 	settings, err := p.settings(in.Secrets)
@@ -173,7 +173,7 @@ func (s *Service) Rollback(ctx context.Context, a auth.Actor, id string, in Roll
 		return p, err
 	}
 	e := ContainerEvent(a, &c, "rollback_container",
-		msg.New("roll back container {container} to revision %d", p.Target.Number))
+		msg.New("roll back app {container} to revision %d", p.Target.Number))
 	after, err := timeline.Act[state.Container](ctx, s.cfg.Timeline, &state.ContainerUpdated{
 		Container: c.ID,
 		Spec:      c.Spec,
@@ -202,8 +202,8 @@ func (p *RollbackPlan) settings(secrets map[string]string) (spec.Spec, error) {
 		return s, fault.Field("secrets", msg.New("Revision %d has no secret variable %s.", p.Target.Number, unknown[0]))
 	}
 	if missing := without(p.MissingSecrets, secrets); len(missing) > 0 {
-		return s, fault.Field("secrets", msg.New("Revision %d needs secret values that the container no longer has. "+
-			"Enter a value for: %s.", p.Target.Number, strings.Join(missing, ", ")))
+		return s, fault.Field("secrets", msg.New("Revision %d needs secret values that the app no longer has. Enter a "+
+			"value for: %s.", p.Target.Number, strings.Join(missing, ", ")))
 	}
 	if len(variables) == 0 {
 		return s, nil

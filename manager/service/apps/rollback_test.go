@@ -126,8 +126,8 @@ func TestRollback_FollowsTheRulesOfAnUpdate(t *testing.T) {
 	s.requireRefused(id, apps.RollbackInput{}, fault.Invalid, "nginx")
 
 	own := s.OwnInstance(id, "guest")
-	s.requireRefused(id, apps.RollbackInput{}, fault.Conflict, "Stop the container, then roll back.")
-	s.requireRefused(own, apps.RollbackInput{}, fault.NotFound, "The container does not exist")
+	s.requireRefused(id, apps.RollbackInput{}, fault.Conflict, "Stop the app, then roll back.")
+	s.requireRefused(own, apps.RollbackInput{}, fault.NotFound, "The app does not exist")
 }
 
 func TestRollback_AppliesConcurrentRequestsOnce(t *testing.T) {

@@ -73,7 +73,7 @@ func removing(in *state.Instance) bool {
 
 func (s *Service) requestInstance(ctx context.Context, a auth.Actor, c *state.Container,
 	values map[string]string) (state.Instance, error) {
-	e := ContainerEvent(a, c, "container_task", "start a per-user instance of container {container}")
+	e := ContainerEvent(a, c, "container_task", "start a per-user instance of app {container}")
 	e.Status = state.EventSubmit
 	return timeline.Act[state.Instance](ctx, s.cfg.Timeline, &state.InstanceWanted{
 		Container: c.ID,

@@ -75,7 +75,7 @@ func (s *Service) RemovePicture(ctx context.Context, a auth.Actor, container str
 func (s *Service) changePicture(ctx context.Context, a auth.Actor, c *state.Container, p state.Picture,
 	doing msg.Text) error {
 	_, err := timeline.Act[any](ctx, s.cfg.Timeline, &state.PictureSet{Container: c.ID, Picture: p},
-		ContainerEvent(a, c, "container_picture", msg.New("%s the thumbnail of container {container}", doing)))
+		ContainerEvent(a, c, "container_picture", msg.New("%s the thumbnail of app {container}", doing)))
 	return err
 }
 

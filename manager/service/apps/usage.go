@@ -53,7 +53,7 @@ var errNoNode = fault.New(fault.NotFound, "The Docker host does not exist, or yo
 
 func (s *Service) report(ctx context.Context, of usage.Query) (client.UsageReport, error) {
 	if s.cfg.Usage == nil {
-		return client.UsageReport{}, fault.New(fault.Unavailable, "Container usage is not available on this site.")
+		return client.UsageReport{}, fault.New(fault.Unavailable, "Resource usage is not available on this site.")
 	}
 	return s.cfg.Usage.Report(ctx, of)
 }

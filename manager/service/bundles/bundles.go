@@ -107,7 +107,7 @@ func (s *Service) Code(ctx context.Context, a auth.Actor, project, id string) (C
 	if err != nil {
 		return Code{}, err
 	} else if b == nil {
-		return Code{}, fault.New(fault.NotFound, "This project has no such bundle.")
+		return Code{}, fault.New(fault.NotFound, "This project has no such code.")
 	}
 	index, err := s.cfg.Store.Index(ctx, b)
 	return Code{*b, index}, err

@@ -236,7 +236,7 @@ func TestBundle_RevisionsKeepTheirCode(t *testing.T) {
 	c.Spec().Bundle = oci.BlobOf(nil).Digest
 	_, err := s.Node.Node.Propose(t.Context(),
 		&state.ContainerUpdated{Container: id, Spec: *c.Spec(), Seen: c.Container.ModifiedAt})
-	require.Contains(t, sentence(t, err), "no such bundle")
+	require.Contains(t, sentence(t, err), "no such code")
 
 	s.Do(&state.BundlesExpired{Project: s.Project, At: time.Now()})
 	require.ElementsMatch(t, []string{one, two, unused}, s.bundleIDs())

@@ -38,13 +38,14 @@ func (e *RuntimeError) Text() msg.Text {
 	}
 	switch list := strings.Join(names, ", "); {
 	case e.Unknown != "":
-		return msg.New("The runtime \"%s\" does not exist. Choose one of: %s.", human.Truncate(e.Unknown, 64), list)
+		return msg.New("There is no template \"%s\" for deployed code. Choose one of: "+
+			"%s.", human.Truncate(e.Unknown, 64), list)
 	case e.Ambiguous:
-		return msg.New("Several runtimes match these files. Choose one of: %s.", list)
+		return msg.New("Several templates match these files. Choose one of: %s.", list)
 	case e.doubt != "":
 		return e.doubt
 	default:
-		return msg.New("No runtime matches these files. Check the folder, or choose one of: %s.", list)
+		return msg.New("No template matches these files. Check the folder, or choose one of: %s.", list)
 	}
 }
 
@@ -290,10 +291,10 @@ func (s *Service) chooseMainFile(ctx context.Context, p *plan, to *spec.Spec) er
 	case len(candidates) > 1 || !needed && (!redeploys || p.runtimeName != ""):
 		to.MainFile = ""
 	case current == "":
-		return fault.Field(fieldMainFile, "The runtime needs a main file. Enter the file that starts the app.")
+		return fault.Field(fieldMainFile, "The template needs a main file. Enter the file that starts the app.")
 	default: // it is probably the wrong folder
 		return fault.Field(fieldMainFile, msg.New("The folder has no file \"%s\", which starts the app. Check the "+
-			"folder, or choose another main file or runtime.", current))
+			"folder, or choose another main file or template.", current))
 	}
 	return nil
 }

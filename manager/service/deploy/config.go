@@ -73,11 +73,11 @@ func (c *config) add(r *reader, key, value *yaml.Node) (wrong msg.Text) {
 	switch {
 	case name == fieldRuntime:
 		if c.runtimeLine = key.Line; json.Unmarshal(r.json(value, 0, 0), &c.runtime) != nil {
-			return "The runtime must be the title of a template, such as Streamlit."
+			return "The value of \"runtime\" must be the title of a template, such as Streamlit."
 		}
 		return ""
 	case name == fieldBundle:
-		return "Each deployment sets the bundle. Remove this line."
+		return "Each deployment sets the code. Remove this line."
 	case at < 0:
 		return unknownKey(name)
 	}
@@ -190,7 +190,7 @@ func unknownKey(name string) msg.Text {
 		}
 	}
 	if meant == "" {
-		return msg.New("\"%s\" is not a setting. The manual lists them under Container fields.", name)
+		return msg.New("\"%s\" is not a setting. The manual's field reference lists them.", name)
 	}
 	return msg.New("\"%s\" is not a setting. Did you mean %s?", name, meant)
 }

@@ -120,7 +120,7 @@ func (s *Service) Deploy(ctx context.Context, a auth.Actor, project string, in I
 	switch {
 	case in.Local != nil && !in.DryRun:
 		return Result{}, fault.Field("folder",
-			"Only a dry run can describe a folder. Upload it, and specify its bundle.")
+			"Only a dry run can describe a folder. Upload it, and specify its digest as \"bundle\".")
 	case in.Local == nil && in.Bundle == "":
 		return Result{}, fault.Field(fieldBundle, "This field is required.")
 	}

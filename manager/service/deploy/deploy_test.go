@@ -216,9 +216,9 @@ func TestDeploy_ChoosesTheRuntime(t *testing.T) {
 	require.Equal(t, fault.Invalid, fault.CodeOf(err))
 
 	in := s.input("", "app.R", "", "app.py", streamlit)
-	require.Contains(t, s.refused(in), "Several runtimes match these files. Choose one of: shiny, streamlit.")
+	require.Contains(t, s.refused(in), "Several templates match these files. Choose one of: shiny, streamlit.")
 	in.Config = "\nruntime: shinny"
-	require.Contains(t, s.refused(in), `line 2: The runtime "shinny" does not exist`)
+	require.Contains(t, s.refused(in), `line 2: There is no template "shinny" for deployed code`)
 	in.Runtime = "Streamlit"
 	_, c := s.deploy(in)
 
@@ -265,7 +265,7 @@ func TestDeploy_LeavesOtherContainersAlone(t *testing.T) {
 	in := s.input("runtime: static", "index.html", "")
 	require.Contains(t, s.refused(in), "runs an image without deployed code")
 	in.Container = id
-	require.Contains(t, s.refused(in), "To replace the image, choose a runtime")
+	require.Contains(t, s.refused(in), "To replace the image, choose a template")
 	in.Runtime, in.Config = "static", "title: Not renamed"
 	_, c := s.deploy(in)
 	require.Equal(t, []any{id, "App", spec.StaticRepository}, []any{c.ID, c.Spec.Title, c.Spec.Repository})
@@ -278,7 +278,7 @@ func TestDeploy_LeavesOtherContainersAlone(t *testing.T) {
 	require.Equal(t, first.Container, second.Container)
 
 	in.Bundle = "sha256:" + strings.Repeat("0", 64)
-	require.Contains(t, s.refused(in), "no such bundle")
+	require.Contains(t, s.refused(in), "no such code")
 	in.Local = new(deploy.LocalFolder)
 	require.Contains(t, s.refused(in), "Only a dry run")
 }

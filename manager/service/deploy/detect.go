@@ -87,14 +87,14 @@ func (s *survey) withoutApp(index bundle.Index, top []bundle.Finding) verdict {
 	code := s.signs[bundle.AppCode]
 	switch source := s.unrendered(index, top); {
 	case len(code) > 0 && len(top) > 0:
-		v.doubt = msg.New("%s may belong to an app that no runtime matches. A static site would publish its source, "+
-			"and Jupyter would give its users a shell. Choose the runtime.", code[0].Files[0])
+		v.doubt = msg.New("%s may belong to an app that no template matches. A static site would publish its source, "+
+			"and Jupyter would give its users a shell. Choose the template.", code[0].Files[0])
 	case source != "":
 		v.doubt = renderHint(source)
 	case len(top) == 0 && len(code) == 0:
 		v.candidates = s.candidates(s.deeperReports())
 		if len(v.candidates) > 0 {
-			v.doubt = "No app was found, only HTML files or notebooks in subfolders. Choose the runtime and the " +
+			v.doubt = "No app was found, only HTML files or notebooks in subfolders. Choose the template and the " +
 				"main file."
 		}
 	}

@@ -96,7 +96,7 @@ func (s *Service) plan(ctx context.Context, a auth.Actor, project string, in Inp
 		}
 		p.code, p.warnings = in.Local.code(), append(p.warnings, in.Local.warnings()...)
 	} else if p.code, err = s.storedCode(ctx, p, in.Bundle); fault.CodeOf(err) == fault.NotFound {
-		return nil, fault.Field(fieldBundle, "This project has no such bundle. Deploy the folder again.")
+		return nil, fault.Field(fieldBundle, "This project has no such code. Deploy the folder again.")
 	} else if err != nil {
 		return nil, err
 	}
@@ -133,7 +133,7 @@ func (p *plan) find(tx *state.Tx, in Input) (err error) {
 		err = p.findByTitle(tx, in)
 	} else if p.before, err = apps.ContainerFor(tx, p.actor, in.Container, auth.EditContainer); err == nil &&
 		p.before.Project != p.project {
-		err = fault.Field("container", "The container is in another project.")
+		err = fault.Field("container", "The app is in another project.")
 	}
 	if p.title = p.before.Spec.Title; err == nil && in.Published {
 		err = p.findPublished(tx, in)
@@ -142,15 +142,15 @@ func (p *plan) find(tx *state.Tx, in Input) (err error) {
 	case err != nil || !p.exists():
 		return err
 	case c.Status.Action == state.Delete && c.Status.Pending():
-		return fault.New(fault.Conflict, "This container is being deleted.")
+		return fault.New(fault.Conflict, "This app is being deleted.")
 	case c.Spec.IsRuntime() || in.Container != "" && in.Runtime != "":
 		return nil
 	case in.Container != "":
-		return fault.Field(fieldRuntime, "This container runs an image without deployed code. To replace the image, "+
-			"choose a runtime.")
+		return fault.Field(fieldRuntime, "This app runs an image without deployed code. To replace the image, choose "+
+			"a template.")
 	default:
-		return fault.Field(fieldTitle, msg.New("The container \"%s\" runs an image without deployed code, and was "+
-			"left unchanged. Choose another title, or rename that container.", c.Spec.Title))
+		return fault.Field(fieldTitle, msg.New("The app \"%s\" runs an image without deployed code, and was left "+
+			"unchanged. Choose another title, or rename that app.", c.Spec.Title))
 	}
 }
 

@@ -19,5 +19,5 @@ func shinyliveWarnings(s spec.Spec, index bundle.Index) []msg.Text {
 		return nil
 	}
 	return []msg.Text{"Shinylive does not start in Chrome and Edge unless its pages register a classic service " +
-		"worker. If you have not done so, add the script from the manual, under Runtimes → Shinylive."}
+		"worker. If you have not done so, add the script from the manual's section on Shinylive."}
 }

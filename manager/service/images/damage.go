@@ -27,8 +27,8 @@ func (s *Service) DamageConcerns(a auth.Actor) (list []site.Concern, err error) 
 		list = []site.Concern{{
 			Key:  "images damaged",
 			Page: page,
-			Text: msg.New("Damaged images and bundles in the content store: %d. One of them is in the project %s. "+
-				"\"kiosc store verify\" lists them.", len(damaged), p.Title),
+			Text: msg.New("Damaged images and code uploads in the content store: %d. One of them is in the project "+
+				"%s. \"kiosc store verify\" lists them.", len(damaged), p.Title),
 		}}
 		return errors.Join(err, projectErr)
 	})

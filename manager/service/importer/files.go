@@ -44,8 +44,7 @@ func (m *importRun) file(ctx context.Context, f *dump.File) error {
 		in.ContentType = unknownType
 	}
 	if f.Public {
-		notes = append(notes, "Its public link was dropped. Files are only available to project members and "+
-			"containers.")
+		notes = append(notes, "Its public link was dropped. Files are only available to project members and apps.")
 	}
 	if known, err := m.known(newItem("file", id, name, 0, notes)); err != nil {
 		return err

@@ -15,7 +15,7 @@ func TestHardening_ImportedContainersStartUnderTheGuards(t *testing.T) {
 	t.Parallel()
 	for refusal, guard := range map[string]state.Command{
 		"no longer allowed": &state.ImageAllowListSet{Patterns: []string{"other.example.org/**"}},
-		"container quota":   &state.QuotaSet{Quota: state.Quota{Running: new(int64(0))}},
+		"instance quota":    &state.QuotaSet{Quota: state.Quota{Running: new(int64(0))}},
 		"CPU quota":         &state.QuotaSet{Quota: state.Quota{MilliCPUs: new(int64(1000))}},
 		"memory quota":      &state.QuotaSet{Quota: state.Quota{MemoryBytes: new(int64(1 << 30))}},
 	} {

@@ -89,7 +89,7 @@ var edgeCases = map[string][]string{
 		"The inactivity threshold is 9999 days, but the site's maximum of 7 applies."},
 	uuid("507"): {"The heartbeat URL https://elsewhere.example.org/health was dropped"},
 	uuid("508"): {"The tag \"1.4\" was part of the image name."},
-	uuid("509"): {"Container path was cleared, because \"start?tab=1#top\" is invalid"},
+	uuid("509"): {"App path was cleared, because \"start?tab=1#top\" is invalid"},
 	uuid("510"): {"Command was cleared, because \"run \\\"unclosed\" is invalid"},
 	uuid("511"): {"It was renamed to \"App (2)\""},
 	uuid("512"): {"The project does not exist."},
@@ -237,7 +237,7 @@ func TestStart(t *testing.T) {
 	for range 2 {
 		started, err := moving.Start(ctx, auth.Operator(), []string{uuid("501"), uuid("599")})
 		require.NoError(t, err)
-		require.Contains(t, started[1].Refused, "No imported container")
+		require.Contains(t, started[1].Refused, "No imported app")
 		c, _ := s.Read(uuid("501"))
 		require.True(t, c.Status().Pending())
 		require.Equal(t, "mona", c.Status().ActionUser, "as the owner of the project")

@@ -29,7 +29,7 @@ func (m *importRun) registryLogin(d *dump.Definition) (user, password, note stri
 func (m *importRun) templateLogin(s *spec.Spec, d *dump.Definition) (notes []string) {
 	user, password, note := m.registryLogin(d)
 	if s.RegistryUser = user; password != "" {
-		note = "Its registry password is skipped, because templates do not store one. Enter it in each new container."
+		note = "Its registry password is skipped, because templates do not store one. Enter it in each new app."
 	}
 	if note != "" {
 		notes = append(notes, note)

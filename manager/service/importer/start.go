@@ -42,7 +42,7 @@ func (s *Service) start(ctx context.Context, id string) error {
 		case err != nil:
 			return err
 		case !ok || !tx.IsImported("container", id):
-			return fault.New(fault.NotFound, "No imported container has this UUID.")
+			return fault.New(fault.NotFound, "No imported app has this UUID.")
 		case c.Status.Generation > 0:
 			return fault.New(fault.Conflict, "It has already been started or stopped on this site.")
 		}

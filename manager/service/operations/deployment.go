@@ -23,7 +23,7 @@ var (
 	errDeploying = fault.New(fault.Conflict, "A deployment cannot be canceled. To end it, deploy again, roll back, or "+
 		"stop the app.")
 	errReplaced = fault.New(fault.NotFound, "A newer deployment has replaced this one, so its outcome is no longer "+
-		"known. See the container's revisions.")
+		"known. See the app's revisions.")
 )
 
 // deploymentID derives an ID from which deploymentByID finds the container without a scan: 4 bytes of a hash, which

@@ -187,7 +187,7 @@ func describe(r *deploy.Result) []string {
 		return append(lines, fmt.Sprintf("Nothing has changed. Revision %d is running.", r.Revision))
 	}
 	verb := map[bool]string{true: "Creating", false: "Updating"}[r.Created]
-	lines = append(lines, fmt.Sprintf("%s %s (runtime %s)", verb, r.Spec.Title, r.Runtime))
+	lines = append(lines, fmt.Sprintf("%s %s (template %s)", verb, r.Spec.Title, r.Runtime))
 	if r.Spec.MainFile != "" {
 		lines = append(lines, "  Main file: "+r.Spec.MainFile)
 	}

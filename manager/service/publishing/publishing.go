@@ -146,8 +146,8 @@ func (s *Service) checkName(a auth.Actor, project, name string) error {
 }
 
 func errNoCode(c *state.Container) error {
-	return fault.New(fault.Invalid, msg.New("The container \"%s\" was not deployed from code, or is a published "+
-		"version, and was left unchanged. Publish under another name.", c.Spec.Title))
+	return fault.New(fault.Invalid, msg.New("The app \"%s\" was not deployed from code, or is a published version, "+
+		"and was left unchanged. Publish under another name.", c.Spec.Title))
 }
 
 // SetTitle renames an app with its next deployment.

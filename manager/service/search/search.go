@@ -33,8 +33,8 @@ const (
 
 // kinds are what type: takes, with the names that SODAR has for them.
 var kinds = map[string]Kind{
-	"project": Project, "container": Container, "template": Template, "file": File, "user": User,
-	"containertemplate": Template, "category": Project,
+	"project": Project, "app": Container, "template": Template, "file": File, "user": User,
+	"container": Container, "containertemplate": Template, "category": Project,
 }
 
 const (
@@ -89,7 +89,7 @@ func parse(text string) (q query, err error) {
 		}
 		if q.kind = kinds[name]; q.kind == "" {
 			return q, fault.New(fault.Invalid,
-				msg.New("Unknown type %s. Use project, container, template, file or user.", name))
+				msg.New("Unknown type %s. Use project, app, template, file or user.", name))
 		}
 	}
 	return q, nil

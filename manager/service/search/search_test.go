@@ -68,6 +68,7 @@ func TestFind(t *testing.T) {
 			"container Ärzte und Mäuse"},
 		"ATLAS type:container":         {"container Atlas", "container Kidney atlas", "container Ärzte und Mäuse"},
 		"type:containertemplate atlas": {"template My atlas"},
+		"kidney type:app":              {"container Kidney atlas"},
 		"kidney donors":                {"container Kidney atlas"},
 		"mice kidney":                  {"container Kidney atlas"}, // the project's title counts
 		"mice":                         {"project Mice"},

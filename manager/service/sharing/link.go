@@ -112,7 +112,7 @@ func (s *Service) CreateLink(ctx context.Context, a auth.Actor, container string
 
 func linkEvent(a auth.Actor, c *state.Container, l *state.Link, name string, description msg.Text) state.Event {
 	e := apps.ContainerEvent(a, c, name, description)
-	e.Objects = append(e.Objects, state.EventObject{Label: "link", Name: l.Name(), Model: "Link", ID: l.ID})
+	e.Objects = append(e.Objects, state.EventObject{Label: "link", Name: l.Label, Model: "Link", ID: l.ID})
 	return e
 }
 

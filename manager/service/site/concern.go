@@ -78,7 +78,7 @@ func PushConcerns(blocked int) []Concern {
 	if blocked == 0 {
 		return nil
 	}
-	return []Concern{{Key: "pushed images", Page: "/kioscadmin/overview/images", Text: "Some containers have pushed " +
+	return []Concern{{Key: "pushed images", Page: "/kioscadmin/overview/images", Text: "Some apps have pushed " +
 		"images, which the image allow list does not admit. They keep running, but cannot start again until you " +
 		"allow pushed images."}}
 }

@@ -162,7 +162,7 @@ func (c *claims) image(i wire.DockerImage) Removal {
 		title = cmp.Or(title, c.images[fullName(name)], c.hashes[digest])
 	}
 	if title != "" {
-		return Removal{Can: true, Note: msg.New("The container %s needs this image to start.", title)}
+		return Removal{Can: true, Note: msg.New("The app %s needs this image to start.", title)}
 	}
 	return Removal{Can: true, Prunable: true}
 }
@@ -176,7 +176,7 @@ func (c *claims) volume(v wire.DockerVolume) Removal {
 	case v.Cluster != "" && v.Cluster != c.cluster:
 		return Removal{Note: "Managed by another Kiosc cluster."}
 	case v.Cluster == "" && v.Ours: // an agent of before there were removals
-		return Removal{Note: "Created by Kiosc. Upgrade the host's agent to see which container uses it."}
+		return Removal{Note: "Created by Kiosc. Upgrade the host's agent to see which app uses it."}
 	case v.Cluster == "" && v.Anonymous:
 		return Removal{Can: true, Prunable: true}
 	case v.Cluster == "":

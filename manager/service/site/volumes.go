@@ -75,19 +75,19 @@ func ownerNote(v *state.VolumeInfo) (text msg.Text) {
 	case v.ProjectTitle == "":
 		return "Belongs to a deleted project. It may contain user data."
 	case len(v.Containers) == 0 && v.Personal():
-		return msg.New("Personal volume of %s in the project %s, not used by any container.", v.Owner.Name,
+		return msg.New("Personal volume of %s in the project %s, not used by any app.", v.Owner.Name,
 			v.ProjectTitle)
 	case len(v.Containers) == 0:
-		return msg.New("Belongs to the project %s, but no container uses it. It may contain user data.",
+		return msg.New("Belongs to the project %s, but no app uses it. It may contain user data.",
 			v.ProjectTitle)
 	}
 	container := v.ProjectTitle + " / " + v.Containers[0].Spec.Title
 	switch {
 	case !v.Personal():
-		return msg.New("Belongs to the container %s.", container)
+		return msg.New("Belongs to the app %s.", container)
 	case v.Owner.Active:
-		return msg.New("Personal volume of %s for the container %s.", v.Owner.Name, container)
+		return msg.New("Personal volume of %s for the app %s.", v.Owner.Name, container)
 	}
-	return msg.New("Personal volume of %s for the container %s. The account or share link is no longer active.",
+	return msg.New("Personal volume of %s for the app %s. The account or share link is no longer active.",
 		v.Owner.Name, container)
 }

@@ -311,6 +311,6 @@ func templateEvent(a auth.Actor, t state.Template, doing msg.Text) state.Event {
 		of, model = "project", "ContainerTemplateProject"
 	}
 	return timeline.NewEvent(a, timeline.AppTemplates, t.Project, doing.String()+"_containertemplate_"+of,
-		msg.New("%s container template {template}", doing),
+		msg.New("%s template {template}", doing),
 		state.EventObject{Label: "template", Name: t.Title, Model: model, ID: t.ID})
 }

@@ -134,7 +134,7 @@ func TestMove_OnlyAdministratorsSeeBothProjects(t *testing.T) {
 	require.NoError(t, err)
 	both := s.events("root", "move_container_projects")
 	require.Len(t, both, 1)
-	require.Equal(t, "move container App from Mice to Rats", both[0].Sentence())
+	require.Equal(t, "move app App from Mice to Rats", both[0].Sentence())
 	for user, project := range map[string]string{"owner": s.Project, "outsider": target} {
 		events, err := s.List(s.as(user), project, timeline.Filter{User: "root"})
 		require.NoError(t, err)

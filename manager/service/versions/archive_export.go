@@ -52,7 +52,7 @@ func (s *Service) Export(ctx context.Context, a auth.Actor, id string) (*Export,
 	}
 	content, err := s.archiveContent(ctx, &v)
 	if err == nil {
-		e := event(a, &v, "export_version", msg.New("export version %s of container {container}", v.Name))
+		e := event(a, &v, "export_version", msg.New("export version %s of app {container}", v.Name))
 		err = s.cfg.Timeline.RecordReading(ctx, timeline.WithAddress(e, a))
 	}
 	if err != nil {

@@ -225,7 +225,7 @@ func (im *importer) commit(ctx context.Context) error {
 	}
 	subject := state.Container{ID: cmp.Or(c.Version.Of, c.ID), Project: c.Project, Spec: spec.Spec{Title: im.subject}}
 	e := apps.ContainerEvent(im.actor, &subject, "import_version",
-		msg.New("import version %s of container {container}", c.Version.Name))
+		msg.New("import version %s of app {container}", c.Version.Name))
 	e.Extra, c.Version.At = map[string]string{"version": c.ID, "image_id": c.Image.ID}, e.Time
 	_, err := timeline.Act[state.Container](ctx, im.cfg.Timeline, &im.command, e)
 	if err == nil {

@@ -83,8 +83,8 @@ func (s *Service) StartPublish(ctx context.Context, a auth.Actor, app string, in
 		return Publishing{}, err
 	}
 	if s.cfg.ImageArchive == nil || s.cfg.Bundles == nil {
-		return Publishing{}, fault.New(fault.Conflict, "Versions need a content store. Ask an administrator to set "+
-			"one up.")
+		return Publishing{}, fault.New(fault.Conflict, "Published versions need a content store. Ask an administrator "+
+			"to set one up.")
 	}
 	e := p.event(a)
 	e.Extra = nil // only a success has a version
@@ -131,7 +131,7 @@ func (s *Service) Publish(ctx context.Context, a auth.Actor, app string, in Inpu
 func (p *Plan) event(a auth.Actor) state.Event {
 	c := &p.command
 	return event(a, &View{ID: c.ID, Project: c.Project, App: p.App.ID, Title: p.App.Spec.Title}, "publish_version",
-		msg.New("publish revision %d of container {container} as version %s", p.Revision, c.Version.Name))
+		msg.New("publish revision %d of app {container} as version %s", p.Revision, c.Version.Name))
 }
 
 func (s *Service) runPublish(ctx context.Context, r *publishRun) (string, error) {

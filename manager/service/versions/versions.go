@@ -84,7 +84,7 @@ func New(cfg Config) *Service {
 func Path(id string) string { return "/v/" + id + "/" }
 
 // ErrNoVersion is returned for a version that does not exist or that the actor may not view.
-var ErrNoVersion = fault.New(fault.NotFound, "The version does not exist, or you do not have access to it.")
+var ErrNoVersion = fault.New(fault.NotFound, "The published version does not exist, or you do not have access to it.")
 
 // View is a published or a withdrawn version.
 type View struct {
@@ -215,7 +215,7 @@ func (s *Service) Withdraw(ctx context.Context, a auth.Actor, id, reason string)
 	if err != nil {
 		return v, err
 	}
-	e := event(a, &v, "withdraw_version", msg.New("withdraw version %s of container {container}", v.Name))
+	e := event(a, &v, "withdraw_version", msg.New("withdraw version %s of app {container}", v.Name))
 	c := &state.VersionWithdrawn{ID: id, Reason: strings.TrimSpace(reason), User: a.User.Name, At: e.Time}
 	if _, err := timeline.Act[state.Tombstone](ctx, s.cfg.Timeline, c, e); err != nil {
 		return v, err

@@ -87,7 +87,7 @@ func (s *Service) checkImport(v *Volume, replace bool) error {
 		return fault.New(fault.Conflict, "The volume exists, and an import replaces all of its files. Confirm this "+
 			"with --force (REST: replace).")
 	case v.Personal() && !v.Recorded() && len(v.Containers) == 0:
-		return fault.New(fault.Conflict, "No container of the project has a personal volume with this name.")
+		return fault.New(fault.Conflict, "No app of the project has a personal volume with this name.")
 	case !v.Personal() && len(v.Name) > spec.MaxVolumeName:
 		return fault.New(fault.Invalid, "The volume's name is not valid.")
 	}
@@ -135,8 +135,8 @@ func checkUnused(tx *state.Tx, project string) error {
 		}
 	}
 	if len(unused) >= maxUnused {
-		return fault.New(fault.Conflict, msg.New("This project has %d volumes that no container uses. Delete some, "+
-			"or add the new volume to a container first.", len(unused)))
+		return fault.New(fault.Conflict, msg.New("This project has %d volumes that no app uses. Delete some, or add "+
+			"the new volume to an app first.", len(unused)))
 	}
 	return nil
 }

@@ -438,7 +438,7 @@ func TestImport_LimitsVolumesThatNoContainerNames(t *testing.T) {
 		require.NoError(t, load(name))
 	}
 	s.CompleteTransfer(state.VolumeRef{Project: s.Project, Name: "a"}, managertest.Host)
-	require.ErrorContains(t, load("more"), "that no container uses")
+	require.ErrorContains(t, load("more"), "that no app uses")
 	require.NoError(t, load("data"), "it exists")
 	s.Edit(s.Container("Other"), func(c *spec.Spec) { c.Volumes = []spec.VolumeMount{{Name: "more", Path: "/more"}} })
 	require.NoError(t, load("more"))

@@ -13,7 +13,7 @@ import (
 // causes say to the people who run an app why it gives no answer.
 var causes = map[proxy.FailureKind]msg.Text{
 	proxy.NoAnswer: "It accepted the connection but did not send a valid HTTP/1.1 response. If it uses HTTPS, or " +
-		"only HTTP/2 as gRPC servers do, change the container's protocol.",
+		"only HTTP/2 as gRPC servers do, change the app's protocol.",
 	proxy.Unready:     "It reports that it is not ready.",
 	proxy.Unconnected: "Its Docker host could not connect to it.",
 	proxy.Unreachable: "Its Docker host is unreachable.",
