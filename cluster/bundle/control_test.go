@@ -213,7 +213,8 @@ func TestZip_WhoseIgnoreFileMayNotApply(t *testing.T) {
 	assert.ErrorContains(t, err, "listed twice")
 
 	list := zipped(".kioscignore", "Пациенты.csv\nGröße.tsv")
-	_, err = readZip(t, zipOf(t, list, zipped(encode(t, charmap.CodePage866, "Пациенты.csv"), "")), bundle.Digest)
+	misread := zipped(encode(t, charmap.Windows1251, "Пациенты.csv"), "")
+	_, err = readZip(t, zipOf(t, list, misread), bundle.Digest)
 	assert.ErrorContains(t, err, "does not state the encoding")
 	f, err := readZip(t, zipOf(t, list, zipped("Gr\x94\xe1e.tsv", ""), zipped("\x9abersicht.html", "")), bundle.Digest)
 	require.NoError(t, err)

@@ -50,8 +50,14 @@ var builtInRules = slices.Concat(
 	rulesOf(UnusedConfig, "[Kk]iosc.yaml*", "[Kk]iosc.yml*"),
 	rulesOf(LocalPackages, "node_modules", ".venv", "venv/", ".conda/", ".pixi/", "__pypackages__/",
 		"**/renv/library", "**/renv/staging", "**/renv/sandbox", "**/renv/python", "**/packrat/lib*"),
-	rulesOf(Temporary, "__MACOSX", "._*", ".DS_Store", "Thumbs.db", "desktop.ini", "__pycache__/",
-		".ipynb_checkpoints/", ".Rproj.user/", ".quarto/", "Icon\r"),
+	rulesOf(Temporary, "__pycache__/", ".ipynb_checkpoints/", ".Rproj.user/", ".quarto/", "~$*", ".~lock.*#"),
+	// macOS. File servers store the carriage return of a folder's icon as U+F00D.
+	rulesOf(Temporary, "__MACOSX", "._*", ".DS_Store", "Icon\r", "Icon\uf00d", ".AppleDouble/", ".localized",
+		".Trashes", ".Spotlight-V100/", ".fseventsd/", ".TemporaryItems/", ".DocumentRevisions-V100/",
+		".VolumeIcon.icns", ".apdisk"),
+	// Windows, and the file managers of Linux. WSL stores the origin of a download as NAME:Zone.Identifier.
+	rulesOf(Temporary, "[Tt]humbs.db", "ehthumbs.db", "[Dd]esktop.ini", "$RECYCLE.BIN/", "$Recycle.Bin/",
+		"System Volume Information/", "*Zone.Identifier", "Thumbs.db?encryptable", ".Trash-*/"),
 )
 
 // environmentMarkers identify a Python or Conda environment with any name.

@@ -41,8 +41,9 @@ type Skip struct {
 type Folder struct {
 	Index   Index
 	Skipped []Skip
-	// Config is the text of kiosc.yaml in UTF-8, if there is one. The caller must show Warning, which is about it.
-	Config  string
+	// Config is the text of kiosc.yaml in UTF-8, if there is one.
+	Config string
+	// Warning is about guessed encodings and missing content. The caller must show it.
 	Warning msg.Text
 
 	entries map[string]Entry
@@ -83,6 +84,9 @@ func ScanNamed(fsys fs.FS, folder string) (Folder, error) {
 				return fs.SkipDir
 			}
 			return nil
+		}
+		if !fs.ValidPath(name) { // such a folder cannot be opened
+			return CheckPath(name)
 		}
 		info, err := d.Info()
 		if err != nil {
@@ -195,6 +199,7 @@ func Collect(entries []Entry, skipped []Skip, add func(io.Reader) (oci.Blob, err
 		}
 	}
 	sortSkips(folder.Skipped)
+	folder.Warning = msg.Join(" ", folder.Warning, nameWarning(entries))
 	folder.Index, err = NewIndex(files)
 	return folder, err
 }
@@ -210,14 +215,14 @@ func CheckSizes(entries []Entry) error {
 			continue
 		}
 		if size += e.Size; e.Size < 0 || e.Size > MaxSize || size > MaxSize {
-			return errLargest(entries)
+			return ErrLargest(entries)
 		}
 	}
 	return nil
 }
 
-// errLargest is ErrTooLarge with the file to start with.
-func errLargest(entries []Entry) error {
+// ErrLargest is ErrTooLarge with the file to start with.
+func ErrLargest(entries []Entry) error {
 	largest := slices.MaxFunc(entries, func(a, b Entry) int { return cmp.Compare(a.Size, b.Size) })
 	if largest.Size <= 0 || CheckPath(largest.Name) != nil {
 		return ErrTooLarge

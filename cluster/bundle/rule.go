@@ -53,15 +53,22 @@ func parseRule(rule string) (lines []ruleLine, err error) {
 		}
 		line, wrong := parseLine(text)
 		if wrong != "" {
-			return nil, msg.Error(msg.New("The line \"%s\" is not valid. %s", text, wrong))
+			return nil, errRuleLine(text, wrong)
 		}
 		lines = append(lines, line)
 	}
 	return lines, nil
 }
 
+func errRuleLine(text string, wrong msg.Text) error {
+	return msg.Error(msg.New("The line \"%s\" is not valid. %s", text, wrong))
+}
+
+const noGlob msg.Text = "Start it with a path in the deployed folder, such as app.py or *.html."
+
+func isRegexp(text string) bool { return len(text) > 2 && text[0] == '/' && text[len(text)-1] == '/' }
+
 func parseLine(text string) (line ruleLine, wrong msg.Text) {
-	const noGlob = "Start it with a path in the deployed folder, such as app.py or *.html."
 	parts := ruleSyntax.FindStringSubmatch(text)
 	if parts == nil {
 		return line, noGlob
@@ -94,7 +101,7 @@ func (line *ruleLine) compileText(text string) (wrong msg.Text) {
 		tooComplex = "Use a simpler regular expression, without Unicode classes and large repetitions."
 	)
 	pattern := regexp.QuoteMeta(text)
-	if len(text) > 2 && text[0] == '/' && text[len(text)-1] == '/' {
+	if isRegexp(text) {
 		if pattern = text[1 : len(text)-1]; slowPattern.MatchString(pattern) {
 			return tooComplex
 		}

@@ -97,7 +97,7 @@ func NormalName(name string) string {
 
 func cleanNames(entries []Entry) (cleaned []Entry, err error) {
 	for _, e := range entries {
-		if strings.HasSuffix(e.Name, "/") || strings.HasSuffix(e.Name, `\`) {
+		if strings.HasSuffix(e.Name, "/") || strings.HasSuffix(e.Name, `\`) && e.Size == 0 {
 			e.Mode = fs.ModeDir
 		}
 		if e.Name = strings.TrimSuffix(NormalName(e.Name), "/"); e.Name == "" && e.Mode.IsDir() {

@@ -3,13 +3,8 @@ package bundle
 import (
 	"archive/zip"
 	"context"
-	"encoding/binary"
 	"errors"
-	"hash/crc32"
 	"io"
-	"unicode/utf8"
-
-	"golang.org/x/text/encoding/charmap"
 
 	"kiosc/cluster/msg"
 	"kiosc/cluster/oci"
@@ -22,8 +17,7 @@ const (
 	// maxDirectory limits the zip file's list of entries, which is held in memory.
 	maxDirectory = 16 << 20
 
-	zipEncrypted   = 1 // flag
-	zipUnicodePath = 0x7075
+	zipEncrypted = 1 // flag
 )
 
 // OtherArchives are the extensions of files that would otherwise be deployed as a single file.
@@ -44,8 +38,10 @@ func ReadZip(ctx context.Context, r *io.SectionReader, add func(io.Reader) (oci.
 	}
 	limited.left = -1
 	entries := make([]Entry, len(archive.File))
+	decodeZipNames(archive.File, entries)
 	for i, f := range archive.File {
-		entries[i] = zipEntry(f)
+		e := &entries[i]
+		e.Mode, e.Size, e.Open = f.Mode(), int64(f.UncompressedSize64), zipOpener(f, e.Name)
 	}
 	kept, skipped, err := Select(ctx, entries)
 	if err == nil {
@@ -82,9 +78,8 @@ func (d *directoryReader) ReadAt(p []byte, offset int64) (int, error) {
 	return d.r.ReadAt(p, offset)
 }
 
-func zipEntry(f *zip.File) Entry {
-	name, guessed := zipName(f)
-	open := func() (io.ReadCloser, error) {
+func zipOpener(f *zip.File, name string) func() (io.ReadCloser, error) {
+	return func() (io.ReadCloser, error) {
 		if f.Flags&zipEncrypted != 0 {
 			return nil, msg.Error("the zip file is encrypted; create it without a password")
 		}
@@ -96,7 +91,6 @@ func zipEntry(f *zip.File) Entry {
 		}
 		return zipContent{r, name}, nil
 	}
-	return Entry{Name: name, Mode: f.Mode(), Size: int64(f.UncompressedSize64), Open: open, guessed: guessed}
 }
 
 func errDamagedEntry(name string) error {
@@ -114,23 +108,4 @@ func (z zipContent) Read(p []byte) (int, error) {
 		err = errDamagedEntry(z.name)
 	}
 	return n, err
-}
-
-// zipName decodes a name. macOS writes UTF-8 without saying so, and Windows writes its OEM code page, which some tools
-// supplement with an extra field. Code page 850 has the same accented letters as the format's default, and more.
-func zipName(f *zip.File) (name string, guessed bool) {
-	for extra := f.Extra; len(extra) >= 4; {
-		id, size := binary.LittleEndian.Uint16(extra), int(binary.LittleEndian.Uint16(extra[2:]))
-		field := extra[4:min(len(extra), 4+size)]
-		if id == zipUnicodePath && len(field) > 5 && field[0] == 1 && utf8.Valid(field[5:]) &&
-			binary.LittleEndian.Uint32(field[1:]) == crc32.ChecksumIEEE([]byte(f.Name)) {
-			return string(field[5:]), false
-		}
-		extra = extra[4+len(field):]
-	}
-	if utf8.ValidString(f.Name) {
-		return f.Name, false
-	}
-	name, _ = charmap.CodePage850.NewDecoder().String(f.Name) // every byte has a meaning
-	return name, true
 }

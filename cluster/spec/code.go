@@ -112,12 +112,22 @@ var codeFields = []Field{
 		Help: "Files that select this template, one per line, such as `app.R` or `app.py import streamlit`; leave it " +
 			"empty to turn detection off.",
 		About: "Only templates have it. See [Detection rules](runtimes.md#detection-rules).",
-		Value: longTextField(maxDetectionRule, func(s *Spec) *string { return &s.Detect }).area(4).rewritten(
-			func(rule string) (string, error) {
-				rule = notation.Newlines(rule)
-				return rule, bundle.CheckRule(rule)
-			}),
+		Value: longTextField(maxDetectionRule, func(s *Spec) *string { return &s.Detect }).area(4).
+			normalized(normalizeRule),
 	},
+}
+
+func normalizeRule(s *Spec, stored []Spec) msg.Text {
+	var known []string
+	for _, old := range stored {
+		known = append(known, old.Detect)
+	}
+	rule, err := bundle.EnteredRule(s.Detect, known...)
+	if err != nil {
+		return msg.OfError(err)
+	}
+	s.Detect = rule
+	return ""
 }
 
 var bundleDigest = regexp.MustCompile(`^sha256:[0-9a-f]{64}$`)
@@ -152,7 +162,7 @@ func checkBundlePath(f validate.Result, name string, s *Spec) {
 
 func bundleFileField(at func(*Spec) *string) Value {
 	return nullTextField(MaxPath, at).cleaned(func(text string) string {
-		return strings.TrimPrefix(strings.TrimSpace(text), "./")
+		return bundle.NormalName(notation.Trim(text))
 	}).also(func(f validate.Result, name string, s *Spec) {
 		if file := *at(s); file != "" && (!fs.ValidPath(file) || file == "." || strings.ContainsAny(file, "\x00\r\n")) {
 			f.Add(name, "Enter a path relative to the deployed folder, such as app.py.")

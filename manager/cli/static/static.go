@@ -21,6 +21,8 @@ import (
 	"slices"
 	"strings"
 	"time"
+
+	"golang.org/x/text/unicode/norm"
 )
 
 const (
@@ -90,6 +92,10 @@ func (s *site) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	}
 	name, slash := path.Join(".", path.Clean("/"+r.URL.Path)), strings.HasSuffix(r.URL.Path, "/")
 	info, ok := s.stat(name)
+	if !ok { // a deployment composes the accents in names from macOS, but not in the links to them
+		name = norm.NFC.String(name)
+		info, ok = s.stat(name)
+	}
 	switch clean := !slash && s.isFile(name+".html"); {
 	case clean && (!ok || info.IsDir() && !s.isFile(name+"/index.html") && !s.isFile(name+"/index.htm")):
 		s.serveFile(w, r, name+".html")

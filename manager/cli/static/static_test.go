@@ -137,6 +137,10 @@ func TestStatic_ScientificSites(t *testing.T) {
 	}
 }
 
+func TestStatic_FollowsLinksFromMacOS(t *testing.T) {
+	require.Equal(t, "1", serve(t, "", "é.csv", "1").get("/e%CC%81.csv").Body.String())
+}
+
 func TestStatic_Compresses(t *testing.T) {
 	var text strings.Builder
 	for i := range 100_000 {

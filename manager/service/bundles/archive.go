@@ -106,7 +106,7 @@ func (u *Upload) entryOf(h *tar.Header, content io.Reader, positions map[string]
 		e.Mode, e.Size, e.Open = u.entries[at].Mode, u.entries[at].Size, u.entries[at].Open
 	case e.Mode.IsRegular():
 		if h.Size > bundle.MaxSize-u.size {
-			return e, bundle.ErrTooLarge
+			return e, bundle.ErrLargest(append(u.entries, bundle.Entry{Name: e.Name, Size: h.Size}))
 		}
 		b, err := u.spool.Add(clientReader{content})
 		e.Size, u.size = b.Size, u.size+b.Size

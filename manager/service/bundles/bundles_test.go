@@ -223,6 +223,14 @@ func TestUpload_LimitsConcurrencyAndFormats(t *testing.T) {
 	require.Contains(t, sentence(t, bundles.CheckLength(3<<30)), "up to 2 GiB")
 }
 
+func TestUploadArchive_NamesTheFileBeyondTheLimit(t *testing.T) {
+	s := newSite(t)
+	var stream bytes.Buffer
+	require.NoError(t, tar.NewWriter(&stream).WriteHeader(&tar.Header{Name: "raw/reads.bam", Size: 3 << 30}))
+	_, err := s.Service.Bundles.UploadArchive(t.Context(), auth.Operator(), s.Project, &stream, nil)
+	require.Contains(t, sentence(t, err), "raw/reads.bam")
+}
+
 func TestBundle_RevisionsKeepTheirCode(t *testing.T) {
 	s := newSite(t)
 	id := s.Running("App")

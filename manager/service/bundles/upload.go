@@ -72,7 +72,7 @@ func (u *Upload) Add(name string, content io.Reader) error {
 	if u.size += b.Size; err != nil {
 		return err
 	} else if u.size > bundle.MaxSize {
-		return inputError(bundle.ErrTooLarge)
+		return inputError(bundle.ErrLargest(append(u.entries, bundle.Entry{Name: name, Size: b.Size})))
 	}
 	u.last = b
 	u.entries = append(u.entries, bundle.Entry{Name: name, Size: b.Size, Open: func() (io.ReadCloser, error) {

@@ -71,8 +71,9 @@ function sourceOf(file: File): Source {
   return { path: file.webkitRelativePath || file.name, open: async () => file };
 }
 
-function tooLarge(form: HTMLFormElement): Error {
-  return new Error(`${say("This is too large to deploy.")} ${form.querySelector("[data-limits]")!.textContent}`);
+function tooLarge(form: HTMLFormElement, largest?: string): Error {
+  const text = `${say("This is too large to deploy.")} ${form.querySelector("[data-limits]")!.textContent}`;
+  return new Error(largest ? `${text} ${say("The largest file is %s.", largest)}` : text);
 }
 
 async function walk(form: HTMLFormElement, pending: FileSystemEntry[]): Promise<Source[]> {
@@ -99,12 +100,14 @@ async function upload(form: HTMLFormElement, sources: Source[], report: (share: 
     data.append("skipped", skipped);
   }
   let size = 0;
+  let largest = { path: "", size: 0 };
   for (const source of sources) {
     const file = await source.open();
     size += file.size;
-    if (size > Number(form.dataset.max)) throw tooLarge(form);
+    if (file.size > largest.size) largest = { path: source.path, size: file.size };
     data.append("file", file, source.path);
   }
+  if (size > Number(form.dataset.max)) throw tooLarge(form, largest.path);
   return send<Record<string, string>>(form.action, data, report);
 }
 
