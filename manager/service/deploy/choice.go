@@ -11,6 +11,7 @@ import (
 	"kiosc/cluster/fault"
 	"kiosc/cluster/human"
 	"kiosc/cluster/msg"
+	"kiosc/cluster/notation"
 	"kiosc/cluster/spec"
 	"kiosc/manager/service/templates"
 	"kiosc/manager/service/timeline"
@@ -234,7 +235,7 @@ func (p *plan) givenMainFile() string {
 	return mainFileOf(&named)
 }
 
-func mainFileOf(s *spec.Spec) string { return strings.TrimPrefix(strings.TrimSpace(s.MainFile), "./") }
+func mainFileOf(s *spec.Spec) string { return bundle.NormalName(notation.Trim(s.MainFile)) }
 
 // needsMainFile is false for a runtime that can serve the whole folder. r can be nil.
 func needsMainFile(s *spec.Spec, r *templates.Runtime) bool {

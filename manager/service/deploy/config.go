@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"errors"
 	"io"
+	"reflect"
 	"regexp"
 	"slices"
 	"strconv"
@@ -28,6 +29,7 @@ const (
 	MaxConfig      = 256 << 10 // bytes
 	maxExpanded    = 4 * MaxConfig
 	maxConfigDepth = 32
+	maxWarnings    = 20
 )
 
 // config is the content of kiosc.yaml.
@@ -64,13 +66,14 @@ func parseConfig(raw []byte) (c config, err error) {
 			break
 		}
 	}
+	c.warnings = append(c.warnings, r.warnings...)
 	return c, configError(append(problems, r.problems...)...)
 }
 
 func (c *config) add(r *reader, key, value *yaml.Node) (wrong msg.Text) {
 	name := notation.Trim(key.Value)
 	at := slices.IndexFunc(spec.Fields, func(f spec.Field) bool { return f.Name == name })
-	switch {
+	switch r.field, r.isText = name, false; {
 	case name == fieldRuntime:
 		if c.runtimeLine = key.Line; json.Unmarshal(r.json(value, 0, 0), &c.runtime) != nil {
 			return "The value of \"runtime\" must be the title of a template, such as Streamlit."
@@ -81,6 +84,12 @@ func (c *config) add(r *reader, key, value *yaml.Node) (wrong msg.Text) {
 	case at < 0:
 		return unknownKey(name)
 	}
+	kind := spec.Fields[at].Value.Type.Kind()
+	r.isText = kind == reflect.String || kind == reflect.Map || name == fieldEnvironment
+	if isList := kind == reflect.Map || kind == reflect.Slice || name == fieldEnvironment; isList &&
+		name != fieldSecretKeys && r.folded(value) {
+		return named(name, "YAML joins these lines into one. Start each of them with a hyphen and a space.")
+	}
 	s := setting{Field: spec.Fields[at], value: r.json(value, 0, 1), line: key.Line}
 	c.settings = append(c.settings, s)
 	if wrong = s.apply(new(spec.Spec)); wrong != "" {
@@ -89,10 +98,12 @@ func (c *config) add(r *reader, key, value *yaml.Node) (wrong msg.Text) {
 	if r.commentedOut(key, value) {
 		c.warnings = append(c.warnings, atLine(key.Line, named(name, hashValue)))
 	}
-	if n, err := strconv.Atoi(value.Value); err == nil && n > 0 && n < plausibleSeconds &&
-		slices.Contains(durationFields, name) {
-		c.warnings = append(c.warnings, atLine(key.Line, named(name,
-			"A number without a unit means seconds. Add a unit, such as 90s, 30m or 8h.")))
+	switch n, err := strconv.Atoi(notation.Trim(value.Value)); {
+	case err != nil || n <= 0:
+	case slices.Contains(durationFields, name) && (n < plausibleSeconds || n%roundSeconds != 0):
+		r.warn(key, "A number without a unit means seconds. Add a unit, such as 90s, 30m or 8h.")
+	case name == "shared_memory" && n < 1<<20: // the other sizes have a higher minimum
+		r.warn(key, "A number without a unit means bytes. Add a unit, such as 512 MiB or 2 GiB.")
 	}
 	return ""
 }
@@ -100,8 +111,8 @@ func (c *config) add(r *reader, key, value *yaml.Node) (wrong msg.Text) {
 // durationFields take seconds, as in the REST API, although forms and flags require a unit.
 var durationFields = []string{"max_lifetime", "suspend_after"}
 
-// plausibleSeconds is the number from which nobody means minutes, hours or days.
-const plausibleSeconds = 1000
+// Nobody means minutes, hours or days by a multiple of roundSeconds from plausibleSeconds on. 1440 is a day in minutes.
+const plausibleSeconds, roundSeconds = 1000, 300
 
 // document returns the mapping that a file consists of, or nil if it is empty.
 func document(text []byte) (root *yaml.Node, wrong msg.Text) {
@@ -130,10 +141,12 @@ var pasteErrors = []struct {
 	pattern *regexp.Regexp
 	wrong   msg.Text
 }{
-	{regexp.MustCompile(`(?m)^ *[\t\x{a0}][ \t\x{a0}]*[^\s#]`), wrongIndent},
+	{regexp.MustCompile(`(?m)^ *[\t\x{a0}][ \t\x{a0}]*[^\s#]|^ *\x{a0}`), wrongIndent},
 	{regexp.MustCompile(`(?m)^ *[\w.-]+:\x{a0}`),
 		"Replace the non-breaking space after the colon with an ordinary one."},
 	{regexp.MustCompile("(?m)^```"), "Remove the lines with backticks, which belong to Markdown."},
+	{regexp.MustCompile(`(?m)^ *[\w.-]+: +(?:[“„‘].*: |"[^"\n]*[”“] *$|'[^'\n]*’ *$)`),
+		"Replace the typographic quotes with straight ones."},
 }
 
 func syntaxError(text []byte, err error) msg.Text {

@@ -19,11 +19,17 @@ import (
 type reader struct {
 	budget   int
 	problems []msg.Text
+	warnings []msg.Text
 	lines    []string // of the file
+	// field is the setting that is being read, and isText whether its values are free text.
+	field  string
+	isText bool
 }
 
 const hashValue msg.Text = "The value is empty, because # starts a comment. Put the value in single quotes, or add a " +
 	"space after the #."
+
+const bracedValue msg.Text = "Put a value that starts with { in single quotes."
 
 var startsWithHash = regexp.MustCompile(`^[^#]*:\s+#[^\s#]`)
 
@@ -48,7 +54,7 @@ func (r *reader) entries(mapping *yaml.Node) iter.Seq2[*yaml.Node, *yaml.Node] {
 			}
 			switch r.budget -= len(key.Value); {
 			case key.Kind != yaml.ScalarNode:
-				r.fail(key, "Put a value that starts with { in single quotes.")
+				r.fail(key, bracedValue)
 			case key.Tag == "!!merge":
 				r.fail(key, "Merge keys are not supported. Repeat the values.")
 			case strings.HasPrefix(key.Value, "\u00a0"):
@@ -93,6 +99,8 @@ func (r *reader) json(n *yaml.Node, depth, textDepth int) json.RawMessage {
 		for key, value := range r.entries(n) {
 			if r.commentedOut(key, value) { // a password would silently become empty
 				r.fail(key, hashValue)
+			} else if inBraces(value) {
+				r.fail(key, bracedValue)
 			}
 			parts = append(parts, slices.Concat(quoted(key.Value), []byte(":"), r.json(value, depth+1, textDepth)))
 		}
@@ -105,11 +113,14 @@ func (r *reader) json(n *yaml.Node, depth, textDepth int) json.RawMessage {
 	case !human.ValidText(n.Value):
 		r.fail(n, "A value cannot contain a null character.")
 	case n.Tag == "!!null" && (n.Value != "" || depth != textDepth):
+		if r.isText && depth <= textDepth && n.Value != "" && n.Value != "null" {
+			r.warn(n, "In YAML, ~ and NULL mean no value. To keep the text, put it in single quotes.")
+		}
 		return null
 	case depth > textDepth && n.Tag != "!!str" && json.Valid([]byte(n.Value)):
 		return json.RawMessage(n.Value)
 	}
-	return quoted(n.Value)
+	return quoted(r.text(n))
 }
 
 func quoted(text string) json.RawMessage {
