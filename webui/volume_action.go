@@ -179,18 +179,20 @@ func (ui *UI) importForm(v *request) error {
 }
 
 func (ui *UI) importVolume(ctx context.Context, v *request, ref state.VolumeRef) (msg.Text, error) {
-	started := false
+	var started *volumes.Transfer
 	_, err := incoming.Form(v.Ctx, func(fields map[string]string, f incoming.File) error {
-		if err := v.checkToken(fields); err != nil || started {
+		if err := v.checkToken(fields); err != nil || started != nil {
 			return err
 		}
-		_, err := ui.svc.Volumes.Import(ctx, v.Actor, ref, fields["replace"] != "", f)
-		started = err == nil
+		t, err := ui.svc.Volumes.Import(ctx, v.Actor, ref, fields["replace"] != "", f)
+		if err == nil {
+			started = t
+		}
 		return err
 	})
 	switch {
-	case started:
-		return "", nil
+	case started != nil:
+		return started.Warning, nil
 	case err == nil:
 		return "", fault.New(fault.Invalid, "Choose a tar archive.")
 	}

@@ -3,6 +3,8 @@ package webui
 import (
 	"errors"
 
+	"golang.org/x/text/unicode/norm"
+
 	"kiosc/cluster/fault"
 	"kiosc/cluster/human"
 	"kiosc/cluster/msg"
@@ -65,7 +67,7 @@ func (ui *UI) uploadToVolume(v *request, folder fileLocation) error {
 			return err
 		}
 		written, err = ui.svc.Volumes.Upload(ui.done, v.Actor, folder.volume.VolumeRef, client.VolumeUploadInput{
-			Path:    folder.path + "/" + human.EscapePath(f.Name),
+			Path:    ui.uploadPath(v, folder, f.Name),
 			Replace: fields["replace"] != "",
 		}, f)
 		return err
@@ -80,6 +82,18 @@ func (ui *UI) uploadToVolume(v *request, folder fileLocation) error {
 			"file”, and upload it again.")
 	}
 	return ui.fileRefused(v, folder, err)
+}
+
+// uploadPath composes the accents that browsers on macOS send separately, unless a file has exactly that name.
+func (ui *UI) uploadPath(v *request, folder fileLocation, name string) string {
+	exact := client.VolumeFilesInput{Path: folder.path + "/" + human.EscapePath(name), Limit: 1}
+	if norm.NFC.IsNormalString(name) {
+		return exact.Path
+	}
+	if _, err := ui.svc.Volumes.Files(ui.done, v.Actor, folder.volume.VolumeRef, exact); err == nil {
+		return exact.Path
+	}
+	return folder.path + "/" + human.EscapePath(norm.NFC.String(name))
 }
 
 func (ui *UI) fileWritten(v *request, folder fileLocation, text msg.Text, written client.VolumeWrite) error {

@@ -43,11 +43,12 @@ func TestVolumeFiles_KeepPersonalNamesOutOfURLs(t *testing.T) {
 	require.Equal(t, "application/octet-stream", download.header.Get("Content-Type"))
 	require.Contains(t, download.header.Get("Content-Security-Policy"), "sandbox")
 
+	name := "new"
 	upload := func(token string) answer {
 		var body bytes.Buffer
 		form := multipart.NewWriter(&body)
 		require.NoError(t, form.WriteField("csrf_token", token))
-		_, err := form.CreateFormFile("file", "new")
+		_, err := form.CreateFormFile("file", name)
 		require.NoError(t, err)
 		require.NoError(t, form.Close())
 		return s.sendBody("guest", "POST", target(folder, `action="(/volumes/upload/[^"]*)"`), &body, "Content-Type",
@@ -57,4 +58,12 @@ func TestVolumeFiles_KeepPersonalNamesOutOfURLs(t *testing.T) {
 	require.NoFileExists(t, filepath.Join(dir, "new"))
 	require.NotContains(t, upload(auth.CSRFToken(s.Sessions["guest"])).header.Get("Location"), "diary")
 	require.FileExists(t, filepath.Join(dir, "new"))
+
+	name = "Gro\u0308ße.csv" // from macOS
+	upload(auth.CSRFToken(s.Sessions["guest"]))
+	require.FileExists(t, filepath.Join(dir, "Größe.csv"))
+	name = "e\u0301.csv"
+	require.NoError(t, os.WriteFile(filepath.Join(dir, name), nil, 0o644))
+	upload(auth.CSRFToken(s.Sessions["guest"]))
+	require.NoFileExists(t, filepath.Join(dir, "é.csv"), "the existing file is meant")
 }

@@ -15,6 +15,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"kiosc/agent/volumefs"
+	"kiosc/cluster/transfer"
 )
 
 func (d tree) export() []byte {
@@ -89,6 +90,27 @@ func TestArchives_WorkWithGNUTar(t *testing.T) {
 			require.NoError(t, exec.Command("cmp", source.path(name), target.path(name)).Run(), name)
 		}
 	}
+}
+
+func TestImport_KeepsAndReportsOddNames(t *testing.T) {
+	t.Parallel()
+	names, target := []string{"Größe", "Gro\u0308ße", "Gr\x94\xe1e", `data\a.csv`, "sub/._a.csv"}, newTree(t)
+	var headers []tar.Header
+	for _, name := range names {
+		headers = append(headers, tar.Header{Name: "./" + name, Format: tar.FormatGNU})
+	}
+	odd := func(archive []byte) transfer.OddNames {
+		result, err := volumefs.Import(target.dir, bytes.NewReader(archive), volumefs.ImportOptions{},
+			new(volumefs.Progress))
+		require.NoError(t, err)
+		for _, name := range names {
+			require.FileExists(t, target.path(name))
+		}
+		return result.Odd
+	}
+	require.Equal(t, transfer.OddNames{Decomposed: names[1], NotUTF8: `Gr\x94\xe1e`, Backslash: names[3],
+		AppleDouble: names[4]}, odd(pack(t, headers...)))
+	require.Zero(t, odd(target.export()))
 }
 
 func TestImport_StaysInTheVolume(t *testing.T) {

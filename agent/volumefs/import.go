@@ -155,6 +155,9 @@ func (im *importer) extract(h *tar.Header) error {
 	if err != nil {
 		return err
 	}
+	if im.foreign {
+		im.result.Odd.Note(strings.Join(names, "/"))
+	}
 	e, err := im.entryOf(h)
 	if err != nil {
 		return err

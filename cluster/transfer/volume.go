@@ -17,6 +17,8 @@ type VolumeResult struct {
 	Digest string `cbor:",omitempty"`
 	// Paused means that no app ran during an export with a pause.
 	Paused bool `cbor:",omitempty"`
+	// Odd is set by the import or upload of an archive that Kiosc has not exported.
+	Odd OddNames `cbor:",omitzero"`
 }
 
 // SendVolume is the source of a Pipe to ReceiveVolume. It sends what the target lacks. The result is a VolumeResult.

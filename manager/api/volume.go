@@ -360,6 +360,7 @@ func asTransfer(t *volumes.Transfer) *client.VolumeTransfer {
 		Total:   t.Total,
 		Error:   t.Error.String(),
 		Started: t.Started,
+		Warning: t.Warning.String(),
 	}
 }
 

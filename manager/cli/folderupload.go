@@ -8,7 +8,19 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"runtime"
+
+	"golang.org/x/text/unicode/norm"
 )
+
+// uploadName composes the accents of a local name on macOS, which finds a file by either form and so hides that they
+// differ.
+func uploadName(name string) string {
+	if runtime.GOOS == "darwin" {
+		return norm.NFC.String(name)
+	}
+	return filepath.ToSlash(name)
+}
 
 // openUpload returns the content of a file, or of a folder as a tar archive.
 func openUpload(name string) (content io.ReadCloser, isArchive bool, err error) {
@@ -50,7 +62,7 @@ func archiveFolder(w io.Writer, folder string) error {
 		if err != nil {
 			return err
 		}
-		return archiveFile(archive, filepath.ToSlash(name), file, info)
+		return archiveFile(archive, uploadName(name), file, info)
 	})
 	if err != nil {
 		return err
@@ -68,7 +80,7 @@ func archiveFile(archive *tar.Writer, name, file string, info fs.FileInfo) (err 
 	if err != nil {
 		return err
 	}
-	h, err := tar.FileInfoHeader(info, target)
+	h, err := tar.FileInfoHeader(info, uploadName(target))
 	if err != nil {
 		return err
 	}

@@ -139,7 +139,7 @@ func newVolumePut() *cobra.Command {
 			if err != nil {
 				return err
 			}
-			in.Path += human.EscapePath(filepath.Base(local))
+			in.Path += human.EscapePath(uploadName(filepath.Base(local)))
 		}
 		content := io.NopCloser(cmd.InOrStdin())
 		if args[0] != "-" {
@@ -157,10 +157,17 @@ func newVolumePut() *cobra.Command {
 			}
 		}
 		written, err := c.UploadToVolume(cmd.Context(), v.project, v.name, in, content)
+		warnOfNames(cmd, written.Warning)
 		return output(cmd, c, showVolumeWrite("Uploaded"))(written, err)
 	})
 	cmd.Flags().BoolVar(&in.Replace, "force", false, "replace an existing file or folder")
 	return cmd
+}
+
+func warnOfNames(cmd *cobra.Command, warning string) {
+	if warning != "" {
+		fmt.Fprintln(cmd.ErrOrStderr(), "Warning:", plain(warning))
+	}
 }
 
 func errVolumePathExists(f client.VolumeFile) error {

@@ -1,6 +1,8 @@
 package cli_test
 
 import (
+	"archive/tar"
+	"bytes"
 	"os"
 	"path/filepath"
 	"testing"
@@ -48,4 +50,25 @@ func TestVolumeFiles_PutListGetAndRestore(t *testing.T) {
 	requireFile("second", dir, genes)
 	s.ok("volume", "restore", "Mice", "data", "--path", genes, "--force")
 	requireFile("first", dir, genes)
+}
+
+func TestVolumeUploads_WarnOfOddNames(t *testing.T) {
+	s := newSite(t)
+	s.Volume("data")
+	folder := t.TempDir()
+	for _, name := range []string{"Gro\u0308ße.csv", "._a.csv", "caf\xe9"} {
+		require.NoError(t, os.WriteFile(filepath.Join(folder, name), nil, 0o644))
+	}
+	_, stderr, _ := s.run("volume", "put", "Mice", "data", folder, "in")
+	require.Regexp(t, `Warning: .*Unicode NFD.*caf\\xe9 are not in UTF-8.*\._a\.csv are macOS metadata`, stderr)
+	_, stderr, _ = s.run("volume", "put", "Mice", "data", filepath.Join(folder, "Gro\u0308ße.csv"))
+	require.Contains(t, stderr, "Unicode NFD")
+
+	var archive bytes.Buffer
+	w := tar.NewWriter(&archive)
+	require.NoError(t, w.WriteHeader(&tar.Header{Name: "Gro\u0308ße.csv"}))
+	require.NoError(t, w.Close())
+	s.stdin = archive.String()
+	_, stderr, _ = s.run("volume", "import", "Mice", "data", "-", "--force", "--detach")
+	require.Contains(t, stderr, "Unicode NFD")
 }

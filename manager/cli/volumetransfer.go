@@ -32,6 +32,7 @@ func followTransfer(cmd *cobra.Command, start transferStart) volumeRun {
 	cmd.Flags().BoolVar(&detach, "detach", false, "start the transfer without waiting for it")
 	return func(cmd *cobra.Command, c *connection, v volumeRef, args []string) error {
 		t, err := start(cmd, c, v, args)
+		warnOfNames(cmd, t.Warning)
 		if err == nil && !detach {
 			t, err = c.awaitTransfer(cmd.Context(), v, t, cmd.ErrOrStderr())
 			if err == nil && t.Kind == "import" {

@@ -110,6 +110,7 @@ type VolumeTransfer struct {
 	Total   int64     `json:"total_bytes"`     // 0 if unknown
 	Error   string    `json:"error,omitempty"` // while pending, that of the previous attempt
 	Started time.Time `json:"started"`
+	Warning string    `json:"warning,omitempty"` // about file names, in the response to an import
 }
 
 // OutcomeCanceled is the outcome of a canceled VolumeTransfer.

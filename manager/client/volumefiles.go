@@ -73,6 +73,8 @@ type VolumeWrite struct {
 	SafetySnapshot string `json:"safety_snapshot"`
 	// Snapshot is the ID of the restored snapshot, and empty for an upload.
 	Snapshot string `json:"snapshot,omitempty"`
+	// Warning is about uploaded names that apps may not find.
+	Warning string `json:"warning,omitempty"`
 }
 
 // listingTime is how long a manager may take to read a folder.

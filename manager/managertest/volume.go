@@ -1,6 +1,8 @@
 package managertest
 
 import (
+	"archive/tar"
+	"bytes"
 	"context"
 	"crypto/sha256"
 	"errors"
@@ -157,20 +159,24 @@ func (h *VolumeHosts) Run(ctx context.Context, node string, call transfer.Call) 
 		}
 		return transfer.VolumeResult{Paused: job.Pause > 0}, err
 	})
-	transfer.Handle(jobs, func(ctx context.Context, t *transfer.Task, job transfer.ImportVolume) (int, error) {
+	transfer.Handle(jobs, func(ctx context.Context, t *transfer.Task,
+		job transfer.ImportVolume) (result transfer.VolumeResult, _ error) {
 		stream, err := t.Open(ctx)
 		if err != nil {
-			return 0, err
+			return result, err
 		}
 		h.put(hostVolume{node, job.Volume}, nil)
 		archive, err := io.ReadAll(stream)
 		if job.MaxBytes > 0 && int64(len(archive)) > job.MaxBytes {
-			return 0, errors.New("the files exceed the limit")
+			return result, errors.New("the files exceed the limit")
 		}
 		if err == nil {
 			h.put(hostVolume{node, job.Volume}, archive)
 		}
-		return 0, err
+		if first, err := tar.NewReader(bytes.NewReader(archive)).Next(); err == nil {
+			result.Odd.Note(first.Name)
+		}
+		return result, err
 	})
 	transfer.Handle(jobs, func(_ context.Context, _ *transfer.Task, job transfer.RemoveStaging) (int, error) {
 		h.mu.Lock()

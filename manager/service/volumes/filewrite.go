@@ -60,19 +60,25 @@ func (s *Service) Upload(ctx context.Context, a auth.Actor, ref state.VolumeRef,
 	if err != nil {
 		return out, err
 	}
-	return s.write(ctx, a, &v, &record, fileWrite{
+	var result transfer.VolumeResult
+	out, err = s.write(ctx, a, &v, &record, fileWrite{
 		from:     transfer.UploadedPath,
 		to:       to,
 		replace:  in.Replace,
 		uploaded: true,
 		folder:   in.Archive,
-		fill:     func(staging transfer.Volume) error { return s.uploadFiles(ctx, &v, staging, in.Archive, content) },
-		event:    fileEvent(a, &v, "volume_upload", "upload files into the volume {volume}", to),
+		fill: func(staging transfer.Volume) error {
+			return s.uploadFiles(ctx, &v, staging, in.Archive, content, &result)
+		},
+		event: fileEvent(a, &v, "volume_upload", "upload files into the volume {volume}", to),
 	})
+	result.Odd.Note(string(to))
+	out.Warning = nameWarning(result.Odd).String()
+	return out, err
 }
 
 func (s *Service) uploadFiles(ctx context.Context, v *Volume, staging transfer.Volume, archive bool,
-	content io.Reader) error {
+	content io.Reader, result *transfer.VolumeResult) error {
 	free, err := s.freeSpace(&v.Host)
 	if err != nil {
 		return err
@@ -80,8 +86,7 @@ func (s *Service) uploadFiles(ctx context.Context, v *Volume, staging transfer.V
 	// The files exist twice until the staging volume is removed.
 	job := transfer.UploadFiles{Volume: staging, Archive: archive, MaxBytes: smallestLimit(v.Limit, free/2)}
 	source := &uploadReader{Reader: content}
-	var result transfer.VolumeResult
-	rest, err := s.send(ctx, v.Host.ID, transfer.Call{Job: job, Result: &result}, source)
+	rest, err := s.send(ctx, v.Host.ID, transfer.Call{Job: job, Result: result}, source)
 	failure, reported := errors.AsType[*transfer.Failure](err)
 	switch {
 	case source.failed:

@@ -52,7 +52,8 @@ func (s *Service) Import(ctx context.Context, a auth.Actor, ref state.VolumeRef,
 	staging := transfer.Volume{Project: v.Project, Name: v.Name, Staging: uuid.NewString()}
 	// The files exist twice until the staging volume is removed.
 	job := transfer.ImportVolume{Volume: staging, MaxBytes: smallestLimit(v.Limit, free/2)}
-	err = s.upload(ctx, &host, job, archive)
+	var result transfer.VolumeResult
+	err = s.upload(ctx, &host, transfer.Call{Job: job, Result: &result}, archive)
 	if err == nil { // the upload may have taken hours
 		v, err = s.authorize(a, ref, (*access).importInto)
 	}
@@ -72,6 +73,9 @@ func (s *Service) Import(ctx context.Context, a auth.Actor, ref state.VolumeRef,
 	// After other errors, the transfer may have been committed, and must not lose its data halfway.
 	if code := fault.CodeOf(err); code == fault.Conflict || code == fault.Invalid {
 		s.removeStaging(ctx, host.ID, staging)
+	}
+	if t != nil {
+		t.Warning = nameWarning(result.Odd)
 	}
 	return t, err
 }
@@ -150,9 +154,9 @@ func checkStillOn(v *Volume, host *state.Node) error {
 	return nil
 }
 
-func (s *Service) upload(ctx context.Context, host *state.Node, job transfer.ImportVolume, archive io.Reader) error {
+func (s *Service) upload(ctx context.Context, host *state.Node, call transfer.Call, archive io.Reader) error {
 	source := &uploadReader{Reader: archive}
-	rest, err := s.send(ctx, host.ID, transfer.Call{Job: job}, source)
+	rest, err := s.send(ctx, host.ID, call, source)
 	failure, reported := errors.AsType[*transfer.Failure](err)
 	switch {
 	case source.failed:

@@ -32,6 +32,8 @@ type Transfer struct {
 	Started     time.Time
 	// Yields means that the transfer is automatic and queued, so a user's request replaces it.
 	Yields bool
+	// Warning is about the names in an archive. Only Import sets it.
+	Warning msg.Text
 }
 
 // Pending reports whether there is a transfer that has not ended.
