@@ -133,7 +133,8 @@ func (x *exchange) appHead(b []byte) []byte {
 	return append(r.id.appendTo(b), "\r\n"...)
 }
 
-// appendVisitor says who the visitor is, in UTF-8. docs/identity.md has it for the people who write apps.
+// appendVisitor says who the visitor is, in UTF-8. docs/instances.md#user-identity has it for the people who write
+// apps.
 func (t *Target) appendVisitor(b []byte) []byte {
 	user, role := oneLine(t.User), oneLine(t.Role)
 	b = appendField(b, "X-Forwarded-User", user)

@@ -112,7 +112,7 @@ func (ui *UI) setupGaps(v *request, tasks []site.TaskStatus) (gaps []concern, er
 	if !ui.opts.Secure(v.Ctx) && !strings.HasPrefix(ui.opts.Site, "https://") {
 		gaps = append(gaps, concern{"This site does not use TLS (HTTPS), so passwords and app data are sent " +
 			"unencrypted. Configure TLS. If a reverse proxy already provides it, set KIOSC_URL to the https:// URL.",
-			"/manual/https"})
+			"/manual/install#https"})
 	}
 	return gaps, err
 }

@@ -7,7 +7,7 @@ import (
 	"github.com/gofiber/fiber/v2"
 )
 
-const appOriginManual = "/manual/https#app-isolation"
+const appOriginManual = "/manual/install#app-isolation"
 
 // appOrigin returns the origin that all apps share; "" if that is the site's, or if apps have subdomains.
 func (ui *UI) appOrigin(c *fiber.Ctx) string {

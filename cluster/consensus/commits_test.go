@@ -10,8 +10,8 @@ import (
 )
 
 // These tests hold what commits.go takes for granted of hashicorp/raft against the version in go.mod. Where one fails
-// after an upgrade, turn the hints off (Config.NoCommitHints) until it is clear what has changed; docs/decisions has
-// the reasons.
+// after an upgrade, turn the hints off (Config.NoCommitHints) until it is clear what has changed;
+// docs/internals/decisions has the reasons.
 
 const hintPatience = 20 * time.Second
 

@@ -111,7 +111,7 @@ var codeFields = []Field{
 		Live:    true,
 		Help: "Files that select this template, one per line, such as `app.R` or `app.py import streamlit`; leave it " +
 			"empty to turn detection off.",
-		About: "Only templates have it. See [Detection rules](runtimes.md#detection-rules).",
+		About: "Only templates have it. See [Detection rules](deploying.md#detection-rules).",
 		Value: longTextField(maxDetectionRule, func(s *Spec) *string { return &s.Detect }).area(4).
 			normalized(normalizeRule),
 	},

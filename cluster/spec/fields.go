@@ -285,7 +285,7 @@ var Fields = append([]Field{
 		Since:   6,
 		Live:    true,
 		Help:    "Optional idle time, such as 5m, after which the app is suspended until its next request.",
-		About:   "See [Suspension](suspension.md).",
+		About:   "See [Suspension](apps.md#suspension).",
 		Value:   suspendField(),
 	},
 	{
@@ -333,7 +333,7 @@ var Fields = append([]Field{
 		Since:   3,
 		Live:    true,
 		Help:    "Adds the `X-Forwarded-Email` header to each request.",
-		About:   "User names and roles are always forwarded. See [User identity](identity.md).",
+		About:   "User names and roles are always forwarded. See [User identity](instances.md#user-identity).",
 		Value:   boolField(func(s *Spec) *bool { return &s.ForwardEmail }),
 	},
 	{
@@ -387,7 +387,7 @@ var Fields = append([]Field{
 		Since:   6,
 		Live:    true,
 		Help:    "If a volume's Docker host is down, the app starts on another host with the recovery point.",
-		About:   "Changes since that snapshot stay on the old host. See [Snapshots](snapshots.md#failover-with-data).",
+		About:   "Changes since that snapshot stay on the old host. See [Snapshots](volumes.md#if-a-host-is-down).",
 		Value:   boolField(func(s *Spec) *bool { return &s.AutoRestore }),
 	},
 	{
@@ -397,7 +397,7 @@ var Fields = append([]Field{
 		Since:   6,
 		Live:    true,
 		Help:    "Pauses the app for every snapshot of its volumes, even if no file seems to have changed.",
-		About:   "See [Snapshots](snapshots.md#consistency).",
+		About:   "See [Snapshots](volumes.md#consistency).",
 		Value:   boolField(func(s *Spec) *bool { return &s.SnapshotPause }),
 	},
 	{
@@ -407,7 +407,7 @@ var Fields = append([]Field{
 		Since:   7,
 		Live:    true,
 		Help:    "Kiosc restores volumes automatically and pauses the app only if you select the options above.",
-		About:   "See [Snapshots](snapshots.md#site-defaults).",
+		About:   "See [Snapshots](volumes.md#consistency).",
 		Value:   boolField(func(s *Spec) *bool { return &s.IgnoreSnapshotDefaults }),
 	},
 	{
@@ -417,7 +417,7 @@ var Fields = append([]Field{
 		Since:   6,
 		Live:    true,
 		Help:    "Optional limit for each volume, such as 10 GiB, up to the maximum that administrators have set.",
-		About:   "See [Disk limits](disk-limits.md).",
+		About:   "See [Disk limits](site.md#disk-limits).",
 		Value:   diskLimitField(func(s *Spec) *int64 { return &s.VolumeLimit }),
 	},
 	{
@@ -428,7 +428,7 @@ var Fields = append([]Field{
 		Live:    true,
 		Help: "Optional limit for files outside volumes, such as 2 GiB, up to the maximum that administrators " +
 			"have set.",
-		About: "See [Disk limits](disk-limits.md).",
+		About: "See [Disk limits](site.md#disk-limits).",
 		Value: diskLimitField(func(s *Spec) *int64 { return &s.LayerLimit }),
 	},
 	{
@@ -438,7 +438,7 @@ var Fields = append([]Field{
 		Since:   validate.ReleaseA3110a68,
 		Live:    true,
 		Help:    "Optional user name for pulling the image, instead of the project's registry login.",
-		About:   "See [Private registries](registries.md).",
+		About:   "See [Private registries](cookbook.md#private-registries).",
 		Value:   registryUserField(),
 	},
 	{

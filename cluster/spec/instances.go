@@ -83,7 +83,7 @@ var instanceFields = []Field{
 		Live:    true,
 		Help: "Optional number of identical instances, spread across Docker hosts, for rolling updates without " +
 			"downtime.",
-		About: "With 1 replica, two instances run during an update. See [Replicas](replicas.md).",
+		About: "With 1 replica, two instances run during an update. See [Replicas](instances.md#replicas).",
 		Value: optionalIntField(1, MaxReplicas, func(s *Spec) *int { return &s.Replicas }),
 	},
 	{

@@ -13,7 +13,7 @@
 //   - Commands are atomic and deterministic. They depend only on their fields and the state, never on a clock,
 //     randomness, map order or I/O.
 //   - A released command keeps its number and meaning. New fields are optional, and new behavior requires a new
-//     [FeatureLevel]; see docs/stored-format.md.
+//     [FeatureLevel]; see docs/internals/stored-format.md.
 //   - Commands contain secrets only sealed (environment variables) or hashed (passwords, tokens, sessions).
 //
 // A [Workload] is a container or one of its instances, whichever an ID refers to.

@@ -23,7 +23,7 @@ type FeatureLevel = validate.FeatureLevel
 const KnownLevel = Level7
 
 // The feature levels; see package validate. Gates in this package are permanent, because old logs must replay. For
-// other gates, see docs/stored-format.md.
+// other gates, see docs/internals/stored-format.md.
 const (
 	Level2          = validate.Level2
 	Level3          = validate.Level3

@@ -1,5 +1,5 @@
 # An S3 server for the content store and for backups, with the bucket "kiosc". Run it on a machine that is neither a
-# manager nor a Docker host; see docs/store.md. Put its certificate in s3.crt and s3.key beside this file, then:
+# manager nor a Docker host; see docs/backups.md#content-store. Put its certificate in s3.crt and s3.key beside this file, then:
 #
 #   S3_SECRET_KEY=... docker compose -f compose.s3.yaml up -d
 #

@@ -104,7 +104,7 @@ func TestDeploy_UploadsOnlyChanges(t *testing.T) {
 	stdout, _, _ = s.deploy(nil, append(flags, "--dry-run")...)
 	require.Equal(t, "Would update and restart Atlas with the runtime streamlit.\n\nPlan:\n"+
 		"  Template:    streamlit (the app's setting)\n  Main file:   app.py (the app's setting)\n"+
-		"  Interpreter: Python 3.12 (from the image)\n  Packages needed by the runtime:\n    streamlit\n"+
+		"  Interpreter: Python 3.12 (from the image)\n  Packages needed by the template:\n    streamlit\n"+
 		"\nFiles (20 B to upload):\n"+
 		"  changed  app.py\n  removed  old.txt\n\nSettings:\n  memory_limit: 1 GiB -> 2 GiB\n"+
 		"  environment.KEY: <masked> (new value)\n", stdout)

@@ -64,7 +64,7 @@ func TestDeployPlan_DryRunEqualsTheDeployment(t *testing.T) {
 	require.Contains(t, stdout, "  Template:    streamlit (detected)\n  Main file:   app.py (detected)\n"+
 		"  Interpreter: Python 3.11 (from .python-version)\n"+
 		"  Packages from requirements.txt:\n    pandas >=2, privatelib 1.2\n"+
-		"  Packages needed by the runtime:\n    streamlit\n")
+		"  Packages needed by the template:\n    streamlit\n")
 	require.NotContains(t, stdout, "sh -c")
 	dry := s.deployJSON(nil, dir, builtEnvironment, "--dry-run")
 	require.Equal(t, "app.py", *dry.MainFile)

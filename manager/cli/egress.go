@@ -13,7 +13,7 @@ import (
 )
 
 const allowListHelp = "An allow list has host names, wildcards, IP addresses and CIDR ranges, each with an optional " +
-	"port or port range. See docs/egress.md."
+	"port or port range. See docs/site.md#egress-policies."
 
 // egressFlag is the value of --egress, which is repeatable.
 type egressFlag []string

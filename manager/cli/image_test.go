@@ -229,7 +229,7 @@ func TestImageRemove_KeepsWhatContainersUse(t *testing.T) {
 	run(state.Restart, secondBuild)
 	require.Contains(t, s.ok("image", "ls", "Mice"), firstBuild.ID()[7:19]+"  earlier push", "for a rollback")
 	for _, image := range []string{"nginx", secondBuild.ID()} {
-		require.Contains(t, s.refused(1, "image", "rm", "Mice", image), "The container App uses this image.")
+		require.Contains(t, s.refused(1, "image", "rm", "Mice", image), "The app App uses this image.")
 	}
 	require.NotContains(t, s.ok("image", "rm", "Mice", firstBuild.ID()[7:19]), "earlier push")
 	require.Contains(t, s.refused(1, "image", "rm", "Mice", ""), "no such image")

@@ -23,7 +23,7 @@ func newImport() *cobra.Command {
 		Use: "import [FILE]", Short: "Import data from Kiosc 0.5 (Python)",
 		Long: "Imports users, projects, apps, small files and other data from a Kiosc 0.5 database export into " +
 			"a new cluster. It reports what was skipped or changed, and what you still need to do. Use - as FILE for " +
-			"standard input. See docs/migration.md.\n\n" +
+			"standard input. See docs/upgrading.md#migrate-from-kiosc-05.\n\n" +
 			"Run it on a manager's machine. It is safe to repeat, for example after an interruption: records that " +
 			"were already imported are left alone, even if users have since changed or deleted them.\n\n" +
 			"It exits with 4 if anything other than expired tokens was skipped, except in a dry run.",

@@ -10,7 +10,7 @@ func TestBuiltInTemplates(t *testing.T) {
 	s := newSite(t)
 	require.JSONEq(t, `[]`, s.ok("template", "ls", "--json"), "the existing list has only stored templates")
 	require.Regexp(t, `Built-in / Shiny .* rocker/shiny:`, s.ok("template", "ls", "--built-in"))
-	require.Regexp(t, `Container port +8787\n`, s.ok("template", "show", "RStudio"))
+	require.Regexp(t, `App port +8787\n`, s.ok("template", "show", "RStudio"))
 	require.Regexp(t, `(?s)Title +JupyterLab\n.*Volumes +notebooks-{user}:`,
 		s.ok("container", "create", "Mice", "--template", "JupyterLab"))
 	require.Regexp(t, `Volumes +notebooks-2-{user}:`,

@@ -52,7 +52,7 @@ func (v *Values) directory(i int, enable, theirs, ours string) []Setting {
 				"search base and its first label."},
 		{ours + "GROUP_ROLES", "", Site, groupRules(&d.Rules.Roles, ldap.NormalDN).like(
 			`[{"group": "CN=Mouse Lab,OU=Groups,DC=example,DC=org", "project": "Lab / Mice", "role": "contributor"}]`),
-			"Mapping of groups to project roles, as JSON. See [Authentication](authentication.md)."},
+			"Mapping of groups to project roles, as JSON. See [Authentication](users.md)."},
 		{ours + "SUPERUSER_GROUP", "", Site,
 			parsed(&d.Rules.Superuser, "text", "", ldap.NormalDN).like("CN=Kiosc Admins,OU=Groups,DC=example,DC=org"),
 			"DN of the group whose members are administrators (superusers)."},
@@ -93,7 +93,7 @@ func (v *Values) provider() []Setting {
 		{"KIOSC_OIDC_GROUP_ROLES", "", Site,
 			groupRules(&v.openID.Rules.Roles,
 				asIs).like(`[{"group": "/mouse-lab", "project": "Lab / Mice", "role": "contributor"}]`),
-			"Mapping of groups to project roles, as JSON. See [Authentication](authentication.md)."},
+			"Mapping of groups to project roles, as JSON. See [Authentication](users.md)."},
 		{"KIOSC_OIDC_SUPERUSER_GROUP", "", Site, text(&v.openID.Rules.Superuser, "").like("/kiosc-admins"),
 			"Group whose members are administrators (superusers)."},
 	}

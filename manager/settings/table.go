@@ -118,7 +118,7 @@ func (v *Values) table() []Section {
 		},
 	}, {
 		Title: "TLS", Of: Manager | Dev,
-		About: "See [HTTPS](https.md).",
+		About: "See [HTTPS](install.md#https).",
 		Settings: []Setting{
 			{"KIOSC_TLS_CERT", "tls-cert", Node, text(&m.Web.CertFile, "").like("/etc/kiosc/tls.crt"),
 				"PEM file with the TLS certificate chain. Without a certificate, the manager serves plain HTTP."},
@@ -134,7 +134,7 @@ func (v *Values) table() []Section {
 	}, {
 		Title: "ACME certificates", Of: Manager | Dev,
 		About: "Managers can obtain and renew certificates automatically from Let's Encrypt or another ACME " +
-			"certificate authority (CA). See [HTTPS](https.md).",
+			"certificate authority (CA). See [HTTPS](install.md#https).",
 		Settings: []Setting{
 			{"KIOSC_ACME_DIRECTORY", "acme-directory", Site,
 				text(&m.Web.ACME.Directory, "").like("https://acme-v02.api.letsencrypt.org/directory"),
@@ -411,7 +411,7 @@ func (v *Values) table() []Section {
 		},
 	}, {
 		Title: "Email", Of: Manager | Dev,
-		About: "See [Email](email.md).",
+		About: "See [Email](monitoring.md#email).",
 		Settings: []Setting{
 			{"EMAIL_URL", "", Site, secret(&v.mail.URL).like("smtp://user:password@mail.example.org:587"),
 				"SMTP server for invitations and notifications, as `smtp://user:password@host:port`. Use `smtps://` " +
@@ -426,7 +426,7 @@ func (v *Values) table() []Section {
 	}, {
 		Title: "Webhook", Of: Manager | Dev,
 		About: "Kiosc can post notifications to a chat service or another HTTP endpoint. See " +
-			"[Webhook](email.md#webhook).",
+			"[Webhook](monitoring.md#webhook).",
 		Settings: []Setting{
 			{"KIOSC_WEBHOOK_URL", "", Site,
 				pasted(secret(&m.Webhook.URL), notation.URL).like("https://chat.example.org/hooks/abc"),
@@ -438,7 +438,7 @@ func (v *Values) table() []Section {
 		},
 	}, {
 		Title: "Upstream site", Of: Manager | Dev,
-		About: "See [Remote sites](remote-sites.md).",
+		About: "See [Remote sites](users.md#remote-sites).",
 		Settings: []Setting{
 			{"PROJECTROLES_SITE_MODE", "site-mode", Site, oneOf(&v.siteMode, modeSource, modeSource, modeTarget),
 				"Site mode: `SOURCE` manages its own projects, `TARGET` syncs them from an upstream site."},
@@ -489,7 +489,7 @@ func (v *Values) table() []Section {
 		},
 	}, {
 		Title: "Content store", Of: Manager | Dev,
-		About: "The [content store](store.md) holds archived images and volume snapshots.",
+		About: "The [content store](backups.md#content-store) holds archived images and volume snapshots.",
 		Settings: []Setting{
 			{"KIOSC_STORE", "store", Node, text(&m.Store.Location, "").like("/srv/kiosc-store"),
 				"Directory or `s3://bucket/folder` of the content store. Defaults to `store` in the data directory. " +
@@ -510,7 +510,7 @@ func (v *Values) table() []Section {
 		},
 	}, {
 		Title: "Volume snapshots", Of: Manager | Dev,
-		About: "A snapshot is kept if any retention rule matches it. See [Snapshots](snapshots.md).",
+		About: "A snapshot is kept if any retention rule matches it. See [Snapshots](volumes.md#snapshots).",
 		Settings: []Setting{
 			{"KIOSC_SNAPSHOT_INTERVAL", "snapshot-interval", Site,
 				span(&m.Snapshots.Interval, snapshots.Defaults.Interval, time.Minute, forever).
@@ -541,7 +541,7 @@ func (v *Values) table() []Section {
 		},
 	}, v.store(), {
 		Title: "LDAP", Of: Manager | Dev,
-		About:    "See [Authentication](authentication.md).",
+		About:    "See [Authentication](users.md).",
 		Settings: v.directory(0, "ENABLE_LDAP", "AUTH_LDAP_", "KIOSC_LDAP_"),
 	}, {
 		Title: "Second LDAP directory", Of: Manager | Dev,
@@ -550,7 +550,7 @@ func (v *Values) table() []Section {
 		Settings: v.directory(1, "ENABLE_LDAP_SECONDARY", "AUTH_LDAP2_", "KIOSC_LDAP2_"),
 	}, {
 		Title: "OpenID Connect", Of: Manager | Dev,
-		About:    "See [Authentication](authentication.md).",
+		About:    "See [Authentication](users.md).",
 		Settings: v.provider(),
 	}, {
 		Title: "Docker hosts", Of: Agent | Dev,

@@ -1,8 +1,8 @@
 // Package hashicorp has the methods of cluster/mux over the library github.com/hashicorp/yamux.
 //
 // It owns what the library lacks: resetting a stream, contexts, and the errors that callers of cluster/mux know. The
-// build tag yamux makes cluster/wire use it instead of cluster/mux; see docs/decisions/0002-multiplexer.md. The tests
-// of cluster/mux use it as their reference.
+// build tag yamux makes cluster/wire use it instead of cluster/mux; see docs/internals/decisions/0002-multiplexer.md.
+// The tests of cluster/mux use it as their reference.
 //
 // Two things are weaker here: Close doesn't wait until what was written has arrived, and Stream.Quiet may not run
 // beside a Read.

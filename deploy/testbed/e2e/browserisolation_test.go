@@ -22,7 +22,7 @@ import (
 )
 
 // TestBrowserIsolation_AppsCannotReadKioscPages deploys testdata/probes, which an administrator opens in each of the
-// setups of docs/https.md. Firefox is slow to start, so a soak test has it for the setups other than the default.
+// setups of docs/install.md. Firefox is slow to start, so a soak test has it for the setups other than the default.
 func TestBrowserIsolation_AppsCannotReadKioscPages(t *testing.T) {
 	t.Parallel()
 	probeSetups(t, func(browser, setting string) bool { return browser == "Chromium" || setting == "" })

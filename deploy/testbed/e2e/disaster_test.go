@@ -17,7 +17,7 @@ import (
 	"kiosc/deploy/testbed"
 )
 
-// TestDisasterRecovery_RebuildsTheSite runs the commands of docs/disaster-recovery.md. The new Docker host has another
+// TestDisasterRecovery_RebuildsTheSite runs the commands of docs/backups.md. The new Docker host has another
 // kind of engine and has never had an image, and there is no registry.
 func TestDisasterRecovery_RebuildsTheSite(t *testing.T) {
 	t.Parallel()
@@ -32,7 +32,7 @@ func TestDisasterRecovery_RebuildsTheSite(t *testing.T) {
 	store, passphrase, recovered := vault+"/store", vault+"/passphrase", vault+"/recovered"
 	require.NoError(t, os.WriteFile(passphrase, []byte("a long passphrase of the test\n"), 0o600))
 	steps := func(heading string) (list [][]string) {
-		for _, command := range documented(t, "disaster-recovery.md", heading) {
+		for _, command := range documented(t, "backups.md", heading) {
 			list = append(list, words(command, "kiosc.backup", vault+"/kiosc.backup", "/root/passphrase", passphrase,
 				"/var/lib/kiosc", manager.Dir, "/srv/kiosc-store", store, "m1.example.org:7443", manager.ClusterAddr(),
 				"/tmp/recovered", recovered)[1:])

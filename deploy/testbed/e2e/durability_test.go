@@ -91,10 +91,10 @@ func (d *durable) refuses(m *testbed.Manager) string {
 	return lines[len(lines)-1]
 }
 
-// joinAnew does what docs/disaster-recovery.md says for a manager whose data is lost.
+// joinAnew does what docs/backups.md says for a manager whose data is lost.
 func (d *durable) joinAnew(m, other *testbed.Manager) {
 	d.Helper()
-	commands := documented(d.TB, "disaster-recovery.md", "## Rejoin a manager with lost or damaged data")
+	commands := documented(d.TB, "backups.md", "## Rejoin a manager with lost or damaged data")
 	require.Len(d, commands, 3)
 	other.Wait(moment, "the others are in contact, without whom none can be removed", func() bool {
 		s, err := other.Status()
@@ -272,7 +272,7 @@ func movedAtOnce(t *testing.T, d *durable, _ string) {
 	for i := 1; i <= 3; i++ {
 		at = append(at, elsewhere(t, d.Manager(i)))
 	}
-	commands := documented(t, "cluster.md", "## Change a manager's address")
+	commands := documented(t, "hosts.md", "## Change a manager's address")
 	require.Len(t, commands, 1)
 	command := words(commands[0], "m2.example.org:7443", at[1], "m3.example.org:7443", at[2])
 	d.Wait(moment, "the managers find each other", func() bool { // once they are up

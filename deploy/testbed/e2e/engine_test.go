@@ -98,10 +98,10 @@ func TestEngine_FailingRegistry(t *testing.T) {
 	})
 }
 
-// TestEngine_DocumentedRulesBlockANetwork runs the firewall commands of docs/docker.md on a Docker host.
+// TestEngine_DocumentedRulesBlockANetwork runs the firewall commands of docs/hosts.md on a Docker host.
 func TestEngine_DocumentedRulesBlockANetwork(t *testing.T) {
 	t.Parallel()
-	guide, err := os.ReadFile("../../../docs/docker.md")
+	guide, err := os.ReadFile("../../../docs/hosts.md")
 	require.NoError(t, err)
 	m := testbed.Up(t, 1, 0, testbed.Containerd)
 	m.Image("probe", "kiosc/deploy/testbed/apps/hostile")

@@ -19,7 +19,7 @@ import (
 	"kiosc/deploy/testbed"
 )
 
-// TestMovingIn follows the commands of docs/migration.md, from the database of an original Kiosc to a cluster of three.
+// TestMovingIn follows the commands of docs/upgrading.md, from the database of an original Kiosc to a cluster of three.
 func TestMovingIn(t *testing.T) {
 	t.Parallel()
 	const image = "kiosc-test/bytes:moved"
@@ -37,7 +37,7 @@ func TestMovingIn(t *testing.T) {
 		require.NoError(t, err, "%s\n%s", script, out)
 		return string(out)
 	}
-	page, err := os.ReadFile("../../../docs/migration.md")
+	page, err := os.ReadFile("../../../docs/upgrading.md")
 	require.NoError(t, err)
 	_, section, _ := strings.Cut(string(page), "\n## Migrate from Kiosc 0.5\n")
 	blocks := regexp.MustCompile("(?s)```sh\n(.*?)```").FindAllStringSubmatch(section, -1)

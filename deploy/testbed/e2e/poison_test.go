@@ -107,7 +107,7 @@ func TestFailingEntry_RecoveryAsDocumented(t *testing.T) {
 		m.Kill()
 	}
 
-	for _, command := range documented(t, "disaster-recovery.md", "## Skip a Raft log entry") {
+	for _, command := range documented(t, "backups.md", "## Skip a Raft log entry") {
 		args := words(command, "/var/lib/kiosc", first.Dir, "m1.example.org:7443", first.ClusterAddr(),
 			"57", reported.FindStringSubmatch(first.Output())[1], "m2", "p2", "m3", "p3")[1:]
 		if args[0] != "manager" {

@@ -14,7 +14,7 @@ import (
 	"kiosc/deploy/testbed"
 )
 
-// TestStore_MovesToTheComposedS3Server follows docs/store.md with three managers that start without a shared store.
+// TestStore_MovesToTheComposedS3Server follows docs/backups.md with three managers that start without a shared store.
 func TestStore_MovesToTheComposedS3Server(t *testing.T) {
 	t.Parallel()
 	const secret = "the-secret-of-the-store"
@@ -54,9 +54,9 @@ func TestStore_MovesToTheComposedS3Server(t *testing.T) {
 	require.Contains(t, c.FailingCLI("store", "verify"), "do not share a content store")
 	c.Create("Still works", nil)
 
-	require.Contains(t, c.CLI(words(documented(t, "store.md", "## Migration")[0])[1:]...), "now at s3://kiosc/store")
+	require.Contains(t, c.CLI(words(documented(t, "backups.md", "## Migration")[0])[1:]...), "now at s3://kiosc/store")
 	overviews(false)
-	for _, command := range documented(t, "store.md", "## Verification") {
+	for _, command := range documented(t, "backups.md", "## Verification") {
 		require.Contains(t, c.CLI(words(command)[1:]...), "No problems found")
 	}
 	status := c.CLI("store", "status")

@@ -1,8 +1,8 @@
 // Package released compares Kiosc's public interface with what its releases offered.
 //
 // testdata has a directory per release, with a file per kind of interface. The TestReleased tests write these files
-// when they run on a release's source with RECORD_RELEASE set; see docs/CONTRIBUTING.md. Additions always pass, and
-// recording never removes an entry.
+// when they run on a release's source with RECORD_RELEASE set; see docs/internals/CONTRIBUTING.md. Additions always
+// pass, and recording never removes an entry.
 package released
 
 import (

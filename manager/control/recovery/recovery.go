@@ -27,7 +27,7 @@ const (
 	overdue = 8 * 24 * time.Hour
 	// lookTimeout bounds each look at the store and at the backups.
 	lookTimeout = 3 * time.Second
-	storePage   = "/manual/store"
+	storePage   = "/manual/backups#content-store"
 )
 
 // Snapshots is what a Reporter needs of *snapshots.Controller.

@@ -12,7 +12,8 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// The package map in docs/architecture.md must list every package under its parent, and only directories that exist.
+// The package map in docs/internals/architecture.md must list every package under its parent, and only directories that
+// exist.
 func TestTheArchitectureNamesEachPackage(t *testing.T) {
 	root := os.DirFS(repository)
 	page, err := fs.ReadFile(root, "docs/architecture.md")

@@ -18,7 +18,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-var update = flag.Bool("update", false, "draw the packages in docs/CONTRIBUTING.md anew")
+var update = flag.Bool("update", false, "draw the packages in docs/internals/CONTRIBUTING.md anew")
 
 const (
 	repository = "../../.."
@@ -104,10 +104,10 @@ func drawing(packages map[string][]string) string {
 	return out.String()
 }
 
-// TestTheDrawingOfPackagesIsUpToDate holds docs/CONTRIBUTING.md against the imports.
+// TestTheDrawingOfPackagesIsUpToDate holds docs/internals/CONTRIBUTING.md against the imports.
 func TestTheDrawingOfPackagesIsUpToDate(t *testing.T) {
 	const begin, end = "<!-- packages -->\n```\n", "```\n<!-- /packages -->"
-	file := filepath.Join(repository, "docs", "internals", "CONTRIBUTING.md")
+	file := filepath.Join(repository, "docs", "internals", "internals/CONTRIBUTING.md")
 	page, err := os.ReadFile(file)
 	require.NoError(t, err)
 	before, rest, found := strings.Cut(string(page), begin)
@@ -122,7 +122,7 @@ func TestTheDrawingOfPackagesIsUpToDate(t *testing.T) {
 	require.Equal(t, want, drawn, "go test ./manager/managertest/matrix -run Drawing -update")
 }
 
-// TestImportsPointOneWay has the rules of docs/CONTRIBUTING.md.
+// TestImportsPointOneWay has the rules of docs/internals/CONTRIBUTING.md.
 func TestImportsPointOneWay(t *testing.T) {
 	below := func(name string, dirs ...string) bool {
 		return slices.ContainsFunc(dirs, func(dir string) bool {
@@ -212,11 +212,11 @@ func TestPagesDoNotTestInstanceModes(t *testing.T) {
 // mentioned are files as developers' pages name them: links, and paths between backticks.
 var mentioned = regexp.MustCompile("\\]\\(([^)#:]+)(?:#[^)]*)?\\)|`((?:[a-z0-9_.-]+/)+[a-z0-9_.-]*)`")
 
-// TestDevelopersPagesNameRealFiles keeps docs/CONTRIBUTING.md and the decisions from naming what has moved.
+// TestDevelopersPagesNameRealFiles keeps docs/internals/CONTRIBUTING.md and the decisions from naming what has moved.
 func TestDevelopersPagesNameRealFiles(t *testing.T) {
 	pages, err := filepath.Glob(filepath.Join(repository, "docs", "internals", "decisions", "*.md"))
 	require.NoError(t, err)
-	for _, page := range append(pages, filepath.Join(repository, "docs", "internals", "CONTRIBUTING.md")) {
+	for _, page := range append(pages, filepath.Join(repository, "docs", "internals", "internals/CONTRIBUTING.md")) {
 		text, err := os.ReadFile(page)
 		require.NoError(t, err)
 		for _, found := range mentioned.FindAllStringSubmatch(string(text), -1) {

@@ -61,10 +61,10 @@ func rowsOf(t *testing.T, page, title string) (rows [][]string) {
 	return rows
 }
 
-// TestTheTableOfStatementsNamesRealTests keeps docs/statements.md from naming tests that there are no more.
+// TestTheTableOfStatementsNamesRealTests keeps docs/internals/statements.md from naming tests that there are no more.
 func TestTheTableOfStatementsNamesRealTests(t *testing.T) {
 	tests := proofs{}
-	rows := rowsOf(t, "statements.md", "Statement")
+	rows := rowsOf(t, "internals/statements.md", "Statement")
 	for _, cells := range rows {
 		here := strings.TrimSpace(cells[1])
 		require.True(t, strings.HasPrefix(here, "same") || strings.HasPrefix(here, "differs: "), cells)

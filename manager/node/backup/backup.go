@@ -1,7 +1,7 @@
 // Package backup writes the cluster's state to a single file, verifies such files and restores a data directory from
 // one. It saves scheduled backups to a directory or to S3 and prunes old ones.
 //
-// docs/backup-format.md specifies the format. Callers authorize backups.
+// docs/internals/backup-format.md specifies the format. Callers authorize backups.
 //
 // Invariants:
 //   - A file with a wrong checksum is never accepted. Checking it needs no passphrase.

@@ -40,7 +40,8 @@ func withFiles(contents ...[]byte) []state.Command {
 	return all
 }
 
-// split returns everything before a backup's payload, and the payload, as docs/backup-format.md describes them.
+// split returns everything before a backup's payload, and the payload, as docs/internals/backup-format.md describes
+// them.
 func split(t *testing.T, commands ...state.Command) (head, payload []byte) {
 	var out bytes.Buffer
 	require.NoError(t, writer(t, commands...)(&out))

@@ -14,7 +14,7 @@ import (
 
 const codePath = "/srv/app"
 
-// builtInRuntimes are described in docs/runtimes.md. builtindetect.go has their detection rules.
+// builtInRuntimes are described in docs/deploying.md#templates-for-code. builtindetect.go has their detection rules.
 var builtInRuntimes = sync.OnceValue(func() []BuiltIn {
 	static := runtime("static", "c41d7e92-6b05-48f3-a17e-000000000007", "HTML reports and websites. Needs no registry.",
 		nil, spec.Spec{

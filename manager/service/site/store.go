@@ -25,7 +25,7 @@ type ContentStore interface {
 
 const (
 	// storePage is the manual's page about the content store.
-	storePage   = "/manual/store"
+	storePage   = "/manual/backups#content-store"
 	maxLocation = 512 // bytes
 )
 

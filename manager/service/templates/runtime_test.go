@@ -121,7 +121,7 @@ func TestRuntimes_CopiesReplaceTheirOriginal(t *testing.T) {
 
 func TestRuntimes_AreValidAndDocumented(t *testing.T) {
 	s := newSite(t)
-	manual, err := os.ReadFile("../../../docs/runtimes.md")
+	manual, err := os.ReadFile("../../../docs/deploying.md")
 	require.NoError(t, err)
 	for _, r := range runtimes(t, s, "") {
 		require.NoError(t, bundle.CheckRule(r.Detect), r.Name)
