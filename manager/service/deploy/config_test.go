@@ -90,7 +90,7 @@ func TestConfig_WarnsOfLikelyMisreadings(t *testing.T) {
 		"title: “A”":                                 "typographic quotes around the value were removed",
 		"environment: {A: a\u00a0b}":                 "invisible character",
 		"environment: {A: –verbose}":                 "typographic dash",
-		"environment:\n  A: ${KEY}":                  "does not replace ${NAME}",
+		"environment:\n  A: ${KEY}":                  "does not expand shell variables",
 		"environment:\n- A=\"b c\"":                  "quotes after = are part of the value",
 		"environment: {NA: NULL}":                    "mean no value",
 		`environment: {A: "C:\temp"}`:                "Put a Windows path in single quotes",

@@ -45,7 +45,7 @@ func (r *reader) text(n *yaml.Node) string {
 		r.warn(n, "The value has an invisible character, or a typographic dash or quote. Retype it, or put it in "+
 			"single quotes.")
 	case shellVariable.MatchString(text):
-		r.warn(n, "Kiosc does not replace ${NAME} with a variable of your shell. Enter the value, or use --env.")
+		r.warn(n, "Kiosc does not expand shell variables. Enter the value, or use --env.")
 	case quotedAssigned.MatchString(text):
 		r.warn(n, "In a list, the quotes after = are part of the value. Remove them, or write NAME: 'value'.")
 	}
