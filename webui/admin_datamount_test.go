@@ -31,7 +31,7 @@ func TestAdministratorsGiveProjectsData(t *testing.T) {
 	made = s.post("contributor", form, "title", "Atlas", "repository", "nginx", "tag", "1", "container_port", "80",
 		"timeout", "60", "data_mounts", "genomes:/data\r\n")
 	require.Equal(t, http.StatusFound, made.status, made.body)
-	require.Contains(t, s.get("guest", settingsAfter(made)).body, ">genomes:/data</pre>")
+	require.Contains(t, s.get("owner", settingsAfter(made)).body, ">genomes:/data</pre>")
 
 	page := html.UnescapeString(s.get("root", at+"update/genomes").body)
 	require.Contains(t, page, "Revoke access to genomes for Mice? These apps use it")

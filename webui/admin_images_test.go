@@ -65,7 +65,7 @@ func TestPushedImages_AreMarkedAndNeedPermission(t *testing.T) {
 	for _, path := range []string{list, "/containerlist/", "/containers/history/" + c} {
 		require.Contains(t, s.get("owner", path).body, badge, path)
 	}
-	require.Contains(t, s.get("guest", "/containers/detail/"+c).body, "nginx:latest (pushed)")
+	require.Contains(t, s.get("owner", "/containers/detail/"+c).body, "nginx:latest (pushed)")
 
 	require.Equal(t, http.StatusFound, s.post("root", address, "patterns", "nginx").status)
 	require.Contains(t, s.get("root", page).body, badge)

@@ -90,6 +90,9 @@ type specPage struct {
 	CanStart bool
 	// Folded opens only the sections with errors.
 	Folded bool
+	// Supplied has the template's values, which open no section. Deployed means that the app runs deployed code.
+	Supplied supplied
+	Deployed bool
 	// SuggestPort means that a link has named the image, but no port.
 	SuggestPort bool
 	// Links are what the command may fetch files of the project by, and Data the data mounts that it can name.
@@ -247,6 +250,9 @@ func (ui *UI) create(v *request) error {
 	}
 	if original, ok := ui.original(v, &p); ok {
 		in.Spec, in.Original = original, original
+		if p.CopyOf == "" && len(original.SecretKeys) == 0 {
+			p.Supplied = suppliedBy(&original)
+		}
 	}
 	if err := p.read(v, &in.Spec); err != nil {
 		return p.sendBack(v, err)
@@ -293,6 +299,7 @@ func (ui *UI) updatePage(v *request) (p specPage, view apps.ContainerView, err e
 		Seen:   view.Container.ModifiedAt.Format(time.RFC3339Nano),
 		From:   cmp.Or(strings.Clone(v.FormValue("template")), view.Container.Template),
 	}
+	p.Supplied, p.Deployed = suppliedBy(view.Supplied()), view.Spec().Bundle != ""
 	p.CanStart = view.Rights[auth.StartContainer] && view.Workload.Allowed(state.Start)
 	if view.Status().State == state.Running || view.Status().State == state.Paused {
 		p.CanStart = false

@@ -11,7 +11,11 @@ import (
 )
 
 // definitionPart is a definition as pages show it: what is set, and the rest, which most people needn't see.
-type definitionPart struct{ Set, Rest []settingGroup }
+type definitionPart struct {
+	Set, Rest []settingGroup
+	// Supplied has the unchanged settings of a deployed app's template.
+	Supplied []detailRow
+}
 
 // settingGroup has the settings of a section.
 type settingGroup struct {
@@ -19,8 +23,8 @@ type settingGroup struct {
 	Rows  []detailRow
 }
 
-// definitionOf leaves out what stands above the details.
-func (ui *UI) definitionOf(s *spec.Spec) (d definitionPart) {
+// definitionOf leaves out what stands above the details. The template is nil unless the app runs deployed code.
+func (ui *UI) definitionOf(s *spec.Spec, template supplied) (d definitionPart) {
 	unchanged := ui.svc.Apps.NewSpec()
 	for _, section := range spec.Sections {
 		set, rest := settingGroup{Title: msg.Enum(section)}, settingGroup{Title: msg.Enum(section)}
@@ -28,14 +32,25 @@ func (ui *UI) definitionOf(s *spec.Spec) (d definitionPart) {
 			text := f.Value.Text(s)
 			switch {
 			case f.Section != section || f.Heading:
-			case section == spec.SectionCode && text == "":
+			case section == spec.SectionCode && text == "", f.Name == spec.FieldBundle:
+			case f.Name == "environment" && template != nil && text != f.Value.Text(&unchanged):
+				own, inherited := template.splitVariables(text)
+				if own != "" {
+					set.Rows = append(set.Rows, detailRow{Label: f.Label, Value: msg.Verbatim(own), Block: true})
+				}
+				if inherited != "" {
+					d.Supplied = append(d.Supplied,
+						detailRow{Label: f.Label, Value: msg.Verbatim(inherited), Block: true})
+				}
 			case f.Name == "inactivity_threshold" && s.InactivityDays > unchanged.InactivityDays:
 				set.Rows = append(set.Rows, detailRow{Label: f.Label, Value: msg.New(
 					"%d (the site's maximum of %d applies)", s.InactivityDays, unchanged.InactivityDays)})
-			case text != "" && (text != f.Value.Text(&unchanged) || section == spec.SectionApp):
-				set.Rows = append(set.Rows, definitionRow(f, text))
-			default:
+			case text == "" || text == f.Value.Text(&unchanged) && section != spec.SectionApp:
 				rest.Rows = append(rest.Rows, definitionRow(f, text))
+			case template.has(f.Name, text):
+				d.Supplied = append(d.Supplied, definitionRow(f, text))
+			default:
+				set.Rows = append(set.Rows, definitionRow(f, text))
 			}
 		}
 		if len(set.Rows) > 0 {
@@ -48,27 +63,39 @@ func (ui *UI) definitionOf(s *spec.Spec) (d definitionPart) {
 	return d
 }
 
+// idleRow shows the idle timeout that applies, which no single field does.
+func (ui *UI) idleRow(s *spec.Spec) detailRow {
+	const hour, day = 60, 24 * 60
+	minutes := int(ui.svc.Apps.IdleTimeout(s).Minutes())
+	row := detailRow{Label: "Idle timeout", Value: msg.New("After %d minutes", minutes)}
+	if minutes%day == 0 {
+		row.Value = msg.Plural(minutes/day, "After %d day", "After %d days")
+	} else if minutes%hour == 0 {
+		row.Value = msg.Plural(minutes/hour, "After %d hour", "After %d hours")
+	}
+	return row
+}
+
 // definitionRow shows a field with its text in words.
 func definitionRow(f spec.Field, text string) detailRow {
 	if f.Name == "environment" {
-		text = variableLines(text)
+		text = strings.Join(variableList(text), "\n")
 	}
 	return detailRow{Label: f.Label, Value: inWords(f, text), Block: f.Value.Input == spec.InputArea}
 }
 
-// variableLines converts an environment from JSON to NAME=value lines.
-func variableLines(environment string) string {
+// variableList converts an environment from JSON to NAME=value lines.
+func variableList(environment string) (lines []string) {
 	var variables map[string]json.RawMessage
 	if json.Unmarshal([]byte(environment), &variables) != nil {
-		return environment
+		return []string{environment}
 	}
-	var lines []string
 	for _, name := range slices.Sorted(maps.Keys(variables)) {
 		value := string(variables[name])
 		_ = json.Unmarshal(variables[name], &value) // a value that is no string stays JSON
 		lines = append(lines, name+"="+value)
 	}
-	return strings.Join(lines, "\n")
+	return lines
 }
 
 // inWords is the text of a field as people read it who don't edit it.

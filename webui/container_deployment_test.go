@@ -38,3 +38,36 @@ func TestAppPage_ExplainsAFailedDeployment(t *testing.T) {
 	s.Edit(id, func(s *spec.Spec) { s.Description = "Changed" })
 	require.NotContains(t, s.get("contributor", detail).body, "Deployment failed")
 }
+
+func TestAppPage_FailedDeploymentLeadsToNewCode(t *testing.T) {
+	s := newSite(t)
+	deploy := func(code string) {
+		require.Equal(t, 302, s.confirm(s.drop("A/app.R", code)).status)
+	}
+	deploy("library(Seurat)")
+	id := s.projectApps()[0].ID
+	detail := "/containers/detail/" + id
+	feed := s.follow("contributor", "/containers/ajax/events/"+id+"?log=false")
+	openClass := func(page string) []string { return captures(`<a class="btn ([^"]*)"[^>]* data-open`, page) }
+
+	s.FailDeployment(id, "Execution halted")
+	feed.until("state", `"redeploy":"only"`)
+	page := s.get("contributor", detail).body
+	require.Contains(t, page, `href="/containers/code/`+id+`" data-redeploy>`)
+	require.Equal(t, []string{"btn-outline-secondary d-none"}, openClass(page))
+	require.Regexp(t, `(?s)renv.lock.*requirements.txt.*"/manual/troubleshooting#deployment-failed"`, page)
+	require.NotContains(t, s.get("guest", detail).body, "Deploy new code")
+
+	deploy("library(shiny)")
+	s.FinishActions()
+	page = s.get("contributor", detail).body
+	require.Contains(t, page, "data-redeploy hidden>")
+	require.Equal(t, []string{"btn-primary"}, openClass(page))
+
+	deploy("library(Seurat)")
+	s.FailDeployment(id, "Execution halted")
+	feed.until("state", `"redeploy":"first"`)
+	page = s.get("contributor", detail).body
+	require.Contains(t, page, "data-redeploy>")
+	require.Equal(t, []string{"btn-outline-secondary"}, openClass(page), "the previous code still serves")
+}

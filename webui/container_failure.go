@@ -198,6 +198,8 @@ type detailState struct {
 	// Failure is a piece of HTML.
 	Failure string       `json:"failure"`
 	Primary state.Action `json:"primary"`
+	// Redeploy changes the main action after a failed deployment.
+	Redeploy redeploy `json:"redeploy,omitempty"`
 	// Blocked is the HTML of the blocked destinations.
 	Blocked string `json:"blocked,omitempty"`
 	// Operations is the HTML of the active operations.
@@ -207,7 +209,7 @@ type detailState struct {
 // detailState has the overview's alerts as its Failure, or only the problem for the loading page.
 func (ui *UI) detailState(l locale.Language, a auth.Actor, view apps.ContainerView,
 	loading bool) (s detailState, err error) {
-	s = detailState{liveState: ui.liveState(view).in(l), Primary: primaryAction(view)}
+	s = detailState{liveState: ui.liveState(view).in(l), Primary: primaryAction(view), Redeploy: redeployOf(view)}
 	all, err := ui.alertsOf(a, view)
 	if err != nil {
 		return s, err

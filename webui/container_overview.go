@@ -89,7 +89,9 @@ func (ui *UI) detail(v *request) error {
 			return err
 		}
 	}
-	p.Usage = ui.usage(v, "container", view.ID, (*apps.Service).ContainerUsage)
+	if p.Page.ShowsInternals {
+		p.Usage = ui.usage(v, "container", view.ID, (*apps.Service).ContainerUsage)
+	}
 	if p.CanViewLogs {
 		if err := ui.addActivity(v, &p, view); err != nil {
 			return err

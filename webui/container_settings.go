@@ -2,6 +2,7 @@ package webui
 
 import (
 	"io"
+	"slices"
 
 	"github.com/gofiber/fiber/v2"
 
@@ -29,18 +30,33 @@ func (ui *UI) appSettings(v *request) error {
 	if err != nil {
 		return err
 	}
+	if !view.Page().ShowsInternals {
+		return v.Redirect(detailPath + view.ID)
+	}
+	s := view.Spec()
+	var template supplied
+	if s.Bundle != "" {
+		template = suppliedBy(view.Supplied())
+	}
 	p := appSettingsPage{
-		Basics: []detailRow{
-			{Label: "Title", Value: msg.Verbatim(view.Spec().Title)},
-			{Label: "Image", Value: imageOf(&view)},
-		},
-		Definition: ui.definitionOf(view.Spec()),
+		Basics:     []detailRow{{Label: "Title", Value: msg.Verbatim(s.Title)}},
+		Definition: ui.definitionOf(s, template),
 		Face:       face{view.Container.ID, view.Spec().Title, view.Container.Picture},
 		Technical: []detailRow{
 			{Label: "ID", Value: msg.Verbatim(view.ID)},
 			{Label: "Created", Time: ui.date(view.CreatedAt)},
 			{Label: "Image digest", Value: msg.Verbatim(view.Status().Used.Digest)},
 		},
+	}
+	image := detailRow{Label: "Image", Value: imageOf(&view)}
+	if template.has("repository", s.Repository) && template.has("tag", s.Tag) && !view.PushedImage {
+		p.Definition.Supplied = slices.Insert(p.Definition.Supplied, 0, image)
+	} else {
+		p.Basics = append(p.Basics, image)
+	}
+	p.Basics = append(p.Basics, ui.idleRow(s))
+	if s.Bundle != "" {
+		p.Technical = append(p.Technical, detailRow{Label: "Code digest", Value: msg.Verbatim(s.Bundle)})
 	}
 	if view.Page().ShowsDocker {
 		p.Technical = append(p.Technical, ui.dockerRows(view)...)

@@ -49,6 +49,9 @@ func TestShare_ShowsWhoHasAccessAndWhoCanEnableLinks(t *testing.T) {
 		require.Contains(t, owner, text)
 	}
 	require.NotContains(t, owner, setting)
+	contributor := s.get("contributor", page).body
+	require.Contains(t, contributor, "who can have them enabled")
+	require.NotContains(t, contributor, "An administrator can enable them")
 	require.NotContains(t, owner, "Create link")
 	require.Contains(t, s.get("root", page).body, setting)
 	require.NotContains(t, s.get("guest", page).body, "Add or invite members")

@@ -8,6 +8,7 @@ import (
 	"kiosc/cluster/msg"
 	"kiosc/cluster/notation"
 	"kiosc/cluster/spec"
+	"kiosc/manager/service/apps"
 )
 
 // formSection is a part of the form for a container or template. One with a title is folded until it is open.
@@ -15,20 +16,35 @@ type formSection struct {
 	Title  msg.Text
 	Open   bool
 	Fields []field
+	// Supplied marks the section with the fields that a deployed app inherits.
+	Supplied bool
 }
 
-// Sections are the parts of the form. Those that most apps can leave alone are folded unless something is entered
+// HasImage reports whether the section has the image fields.
+func (s formSection) HasImage() bool {
+	return slices.ContainsFunc(s.Fields, func(f field) bool { return f.Name == "repository" })
+}
+
+// OnDemandIdleMinutes is for the summary.
+func (specPage) OnDemandIdleMinutes() int { return apps.OnDemandIdleMinutes }
+
+// Sections are the parts of the form. Those that most apps can leave alone are folded unless something is changed
 // there.
 func (p specPage) Sections() (sections []formSection) {
+	inherited := formSection{Title: "Supplied by the template", Supplied: true}
 	for i, name := range spec.Sections {
 		section := formSection{Title: msg.Enum(name)}
 		for _, f := range p.Fields {
-			if f.Section == section.Title.String() && !p.hides(f) {
+			switch {
+			case f.Section != section.Title.String() || p.hides(f):
+			case p.inherits(f):
+				inherited.Fields = append(inherited.Fields, f)
+			default:
 				section.Fields = append(section.Fields, f)
 			}
 		}
 		section.Open = slices.ContainsFunc(section.Fields, func(f field) bool {
-			return len(f.Errors) > 0 || !p.Folded && f.Value != f.Default
+			return len(f.Errors) > 0 || !p.Folded && p.changed(f)
 		})
 		if i == 0 {
 			section.Title = ""
@@ -36,6 +52,9 @@ func (p specPage) Sections() (sections []formSection) {
 		if len(section.Fields) > 0 {
 			sections = append(sections, section)
 		}
+	}
+	if len(inherited.Fields) > 0 {
+		sections = append(sections, inherited)
 	}
 	return sections
 }
@@ -51,6 +70,9 @@ func (ui *UI) specForm(s *spec.Spec, template bool) []field {
 		}
 		if f.Name == "inactivity_threshold" {
 			help = msg.New("%s The site's maximum is %d.", help, unchanged.InactivityDays)
+		}
+		if f.Name == "inactivity_minutes" {
+			help = msg.New("%s For per-user and seat instances, the default is %d.", help, apps.OnDemandIdleMinutes)
 		}
 		fields[i] = field{
 			Name:     f.Name,

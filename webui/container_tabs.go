@@ -20,6 +20,9 @@ const (
 
 // appTabs returns the tabs of the app page. The tab at the path here is always among them.
 func appTabs(page apps.PageView, id, here string) (tabs []appTab) {
+	if here == packagesPath { // a page of the Code tab
+		here = codePath
+	}
 	for _, tab := range []struct {
 		label msg.Text
 		path  string
@@ -28,12 +31,11 @@ func appTabs(page apps.PageView, id, here string) (tabs []appTab) {
 		{"Overview", detailPath, true},
 		{"Logs", logsPath, page.LogsTab},
 		{"Code", codePath, page.CodeTab},
-		{"Packages", packagesPath, page.PackagesTab},
 		{"Instances", instancesPath, page.InstancesTab},
 		{"Volumes", appVolumesPath, page.VolumesTab},
 		{"Revisions", revisionsPath, page.RevisionsTab},
 		{"Published versions", versionsPath, page.VersionsTab},
-		{"Settings", appSettingsPath, true},
+		{"Settings", appSettingsPath, page.ShowsInternals},
 	} {
 		if tab.shown || tab.path == here {
 			tabs = append(tabs, appTab{tab.label, tab.path + id, tab.path == here})
@@ -62,6 +64,8 @@ type appFrame struct {
 	Controls controls
 	// Primary is the action that has a button. The others are in the menu.
 	Primary state.Action
+	// Redeploy makes "Deploy new code" the main action.
+	Redeploy redeploy
 	// Page selects the items of the header.
 	Page apps.PageView
 	// Operations are the active ones.
@@ -96,6 +100,7 @@ func (ui *UI) appFrame(v *request, view apps.ContainerView, path string) (f appF
 	if f.Operations, err = ui.activeOperations(v.Actor, operations.Filter{Container: f.App}); err != nil {
 		return f, err
 	}
+	f.Redeploy = redeployOf(view)
 	language := languageOf(v.Ctx)
 	if f.Page.Parent != "" {
 		f.Name = language.Text(instanceTitle(view))

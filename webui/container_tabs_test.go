@@ -36,7 +36,7 @@ func TestAppPage_TabsFollowTheRole(t *testing.T) {
 	eachInstanceMode(t, func(t *testing.T, s *testSite, id string) {
 		for user, want := range map[string][]string{
 			"contributor": {"detail", "logs", "instances", "volumes", "history", "versions", "settings"},
-			"guest":       {"detail", "versions", "settings"},
+			"guest":       {"detail", "versions"},
 		} {
 			tabs := appTabs(s.get(user, "/containers/detail/"+id).body)
 			require.Len(t, tabs, len(want))
@@ -158,8 +158,24 @@ func TestAppPage_VolumesTab(t *testing.T) {
 	s.Edit(id, func(s *spec.Spec) {
 		s.Volumes = []spec.VolumeMount{{Name: "data", Path: "/data"}, {Name: "later", Path: "/later"}}
 	})
-	require.Contains(t, appTabs(s.get("guest", "/containers/detail/"+id).body), tab)
+	require.NotContains(t, appTabs(s.get("guest", "/containers/detail/"+id).body), tab)
 	require.Regexp(t,
 		`(?s)href="/volumes/detail/`+s.Project+`/data".*>/data<.*>later<.*Created when the app first starts`,
 		s.get("guest", tab).body)
+}
+
+func TestAppPage_ShowsGuestsNoInternals(t *testing.T) {
+	s := newSite(t)
+	id := s.Running("App")
+	s.Edit(id, func(s *spec.Spec) { s.Description, s.Repository = "Marker genes", "lab/internal" })
+	detail := "/containers/detail/" + id
+	guest, contributor := s.get("guest", detail).body, s.get("contributor", detail).body
+	for _, text := range []string{"Marker genes", "data-open", "/containers/versions/" + id} {
+		require.Contains(t, guest, text)
+	}
+	for _, text := range []string{"lab/internal", "Resource usage", `data-field="node"`, "/containers/settings/"} {
+		require.Contains(t, contributor, text)
+		require.NotContains(t, guest, text)
+	}
+	require.Equal(t, detail, s.get("guest", "/containers/settings/"+id).header.Get("Location"))
 }

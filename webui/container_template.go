@@ -228,9 +228,10 @@ func (ui *UI) templateDetail(v *request) error {
 		Description: cmp.Or(t.Summary, msg.Verbatim(t.Description)),
 		BuiltIn:     t.BuiltIn,
 		Row:         ui.templateRow(t),
-		Definition:  ui.definitionOf(&t.Spec),
+		Definition:  ui.definitionOf(&t.Spec, nil),
 	}
-	p.Rows = []detailRow{{Label: "Image", Value: msg.Verbatim(t.Image())}, {Label: "ID", Value: msg.Verbatim(t.ID)}}
+	p.Rows = []detailRow{{Label: "Image", Value: msg.Verbatim(t.Image())}, ui.idleRow(&t.Spec),
+		{Label: "ID", Value: msg.Verbatim(t.ID)}}
 	if !t.BuiltIn {
 		p.Rows = append(p.Rows, detailRow{Label: "Created", Time: ui.date(t.CreatedAt)},
 			detailRow{Label: "Modified", Time: ui.date(t.ModifiedAt)})

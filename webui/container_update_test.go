@@ -108,7 +108,7 @@ func TestUpdateTellsWhatIsWrong(t *testing.T) {
 }
 
 // sections are the parts of the form that can be folded.
-var sections = regexp.MustCompile(`(?s)<details class="more section"( open)?>.*?</details>`)
+var sections = regexp.MustCompile(`(?s)<details class="more section"( open)?[^>]*>.*?</details>`)
 
 // openSections has those of the fields that are in an open section.
 func openSections(page string, fields ...string) (open []string) {

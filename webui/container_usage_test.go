@@ -37,9 +37,9 @@ func (f *fakeUsage) set(r client.UsageReport, err error) {
 func TestFiguresArePlotted(t *testing.T) {
 	s := newSite(t)
 	c := s.Container("app")
-	require.Contains(t, s.get("guest", "/containers/detail/"+c).body, "No data yet.")
+	require.Contains(t, s.get("owner", "/containers/detail/"+c).body, "No data yet.")
 	s.figures.set(client.UsageReport{}, fault.New(fault.Unavailable, "No leader."))
-	require.Contains(t, s.get("guest", "/containers/detail/"+c).body, "No data yet.", "the page comes all the same")
+	require.Contains(t, s.get("owner", "/containers/detail/"+c).body, "No data yet.", "the page comes all the same")
 	require.Equal(t, 503, s.get("guest", "/containers/ajax/figures/container/"+c).status)
 
 	use := func(cpu float64) client.Usage {
@@ -56,7 +56,7 @@ func TestFiguresArePlotted(t *testing.T) {
 			{At: 1500, Usage: use(1)}, {At: 1515, Usage: use(2)}, {At: 1560, Usage: use(0)},
 			{At: 1575, Usage: use(1.5)}},
 	}, nil)
-	page := s.get("guest", "/containers/detail/"+c).body
+	page := s.get("owner", "/containers/detail/"+c).body
 	for _, text := range []string{"1.50 CPUs", "peak 2.00 CPUs (last minute)", "512 MiB", "of 1 GiB", "12.3 kB/s",
 		"0 kB/s",
 		"Restarts in the last 60 minutes: 2."} {
@@ -78,10 +78,10 @@ func TestFiguresArePlotted(t *testing.T) {
 
 	idle := client.Usage{CPU: 0.001, Received: 36.6}
 	s.figures.set(client.UsageReport{Now: &idle, Step: 15, Points: []client.UsagePoint{{At: 15, Usage: idle}}}, nil)
-	page = s.get("guest", "/containers/detail/"+c).body
+	page = s.get("owner", "/containers/detail/"+c).body
 	require.Contains(t, page, `d="M0 `, "the first point fills the plot")
 	require.Contains(t, page, "peak &lt; 0.01 CPUs (last 15 seconds)")
 	require.Contains(t, page, "&lt; 1 kB/s")
 	s.figures.set(client.UsageReport{Now: &idle, Step: 15, Points: []client.UsagePoint{{At: 15}, {At: 3600}}}, nil)
-	require.Contains(t, s.get("guest", "/containers/detail/"+c).body, "(last hour)")
+	require.Contains(t, s.get("owner", "/containers/detail/"+c).body, "(last hour)")
 }

@@ -102,6 +102,8 @@ func TestWithdrawnVersion_OutlivesItsProject(t *testing.T) {
 	app := s.Publishable(s.Project, "Atlas")
 	private, public := s.publish(app, "v1"), s.publish(app, "v2")
 	require.Equal(t, 302, s.post("owner", "/containers/public/"+public, "max_visitors", "5").status)
+	require.Contains(t, s.get("guest", "/containers/share/"+private).body, "readers need a login")
+	require.Contains(t, s.get("guest", "/containers/share/"+public).body, "Cite this URL; anyone can open")
 	for _, id := range []string{private, public} {
 		require.Equal(t, 302, s.post("owner", "/containers/withdraw/"+id, "reason", "Retracted").status)
 	}

@@ -95,7 +95,8 @@ func TestLabelsLeadToContainersWithTheSame(t *testing.T) {
 		"Three": "team=imaging"} {
 		got := s.post("owner", "/containers/create/"+s.Project, "title", title, "repository", "nginx", "labels", label)
 		require.Equal(t, 302, got.status, got.body)
-		require.Contains(t, s.get("guest", settingsAfter(got)).body, `<dt>Labels</dt><dd><pre tabindex="0">`+label+"</pre>")
+		require.Contains(t, s.get("owner", settingsAfter(got)).body,
+			`<dt>Labels</dt><dd><pre tabindex="0">`+label+"</pre>")
 	}
 	for _, list := range []string{"/containers/" + s.Project, "/containerlist/"} {
 		body := s.get("guest", list).body

@@ -30,7 +30,8 @@ func (s *sidebar) add(group msg.Text, link navLink) {
 	last.Links = append(last.Links, link)
 }
 
-// projectSections are the pages of a project, each for users with a permission.
+// projectSections are the pages of a project, each for users with a permission. A row without a path is the
+// heading of those that follow.
 var projectSections = []struct {
 	label      msg.Text
 	path, icon string
@@ -41,13 +42,16 @@ var projectSections = []struct {
 	{"Overview", "/project/", "house", auth.FindProject, true, nil},
 	{"Containers", "/containers/", "box", auth.ViewContainer, false, nil},
 	{"Published versions", projectVersionsPath, "archive", auth.ViewContainer, false, []string{importVersionPath}},
-	// Guests may read templates and list volumes, but can do nothing with them.
-	{"Templates", "/containertemplates/project/", "layers", auth.ViewLogs, false, nil},
+	{label: "Data"},
 	{"Small files", "/files/", "folder", auth.ViewFiles, false, nil},
+	// Guests may list volumes and read templates, but can do nothing with them.
 	{"Volumes", projectVolumesPath, "database", auth.ViewPersonalVolumes, false, []string{myVolumesPath}},
+	{label: "App setup"},
+	{"Templates", "/containertemplates/project/", "layers", auth.ViewLogs, false, nil},
 	{"Images", "/containers/images/", "box-seam", auth.ManageImages, false, nil},
 	{"Registries", "/containers/registries/", "key", auth.ManageCredentials, false, nil},
 	{"Network", networkPath, "shield-lock", auth.ViewLogs, false, nil},
+	{label: "Management"},
 	{"Members", "/project/members/", "people", auth.ViewMembers, true, []string{"/project/invites/"}},
 	{"Operations", projectOperationsPath, "hourglass-split", auth.ViewLogs, false, nil},
 	{"Timeline", "/timeline/", "clock-history", auth.ViewTimeline, true, nil},
@@ -66,9 +70,12 @@ func projectSidebar(view projects.View, path string) *sidebar {
 			}
 		}
 	}
+	var heading msg.Text
 	for _, section := range projectSections {
-		if (section.categories || view.Type != state.TypeCategory) && view.Rights[section.right] {
-			bar.add("", navLink{section.label, section.path + view.ID, section.icon, section.path == here})
+		if section.path == "" {
+			heading = section.label
+		} else if (section.categories || view.Type != state.TypeCategory) && view.Rights[section.right] {
+			bar.add(heading, navLink{section.label, section.path + view.ID, section.icon, section.path == here})
 		}
 	}
 	if bar.Groups == nil {

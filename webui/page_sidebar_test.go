@@ -33,3 +33,13 @@ func TestNavigation_ShowsGuestsOnlyWhatTheyCanUse(t *testing.T) {
 		require.NotContains(t, guest, `href="`+link)
 	}
 }
+
+func TestSidebar_HasOnlyHeadingsWithEntries(t *testing.T) {
+	s := newSite(t)
+	for user, want := range map[string][]string{
+		"contributor": {"Data", "App setup", "Management"},
+		"guest":       {"Data", "Management"},
+	} {
+		require.Equal(t, want, captures(`"sidebar-group">([^<]*)`, s.get(user, "/project/"+s.Project).body), user)
+	}
+}

@@ -35,9 +35,10 @@ func projectFields(kind state.Type, categories []option, existing, superuser, li
 	if kind == state.TypeProject {
 		fields = append(fields, field{
 			Name:    "public_access",
-			Label:   "Public access",
+			Label:   "Role of all logged-in users",
 			Kind:    "select",
 			Options: publicChoices,
+			Help:    "Applies to everyone with an account on this site, and never to people without one.",
 		})
 	}
 	if kind == state.TypeProject && existing && links {

@@ -36,7 +36,9 @@ func formShowsWhatApplies(k *testbed.Kiosc, b *browser) {
 
 	b.unfold()
 	require.Equal(k, []bool{true, false, false}, []bool{shown("replicas"), shown("seats"), shown("parameters")})
+	require.Contains(k, eval[string](b, summary), "7 days")
 	choose("#f-instances", "per user")
+	require.Contains(k, eval[string](b, summary), "1 hour", "per-user instances have a shorter idle timeout")
 	require.Equal(k, []bool{false, false, true}, []bool{shown("replicas"), shown("seats"), shown("parameters")})
 	b.do(chromedp.Click(setting("parameters")+" .entries + div > :first-child"), chromedp.KeyEvent("k"))
 	choose(setting("parameters")+" select", "number")

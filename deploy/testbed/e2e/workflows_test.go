@@ -133,7 +133,7 @@ var workflows = []workflow{
 			p.until("it is one", `document.querySelector(".tile:first-child [aria-pressed=true]")`)
 			p.visit("/search/?q=kidney")
 			p.press("Kidney atlas")
-			p.sees("running", "kiosc/demo:1")
+			p.sees("running", "About")
 		},
 	},
 	{

@@ -36,7 +36,7 @@ const (
 // BuiltIns returns the built-in templates, the runtimes first. docs/cookbook.md describes the others.
 func BuiltIns() []BuiltIn {
 	return append(slices.Clone(builtInRuntimes()),
-		builtIn("0c8e2d47-31b9-4f6a-8e25-000000000002", "Python notebooks, with a personal volume for each user.",
+		builtIn("0c8e2d47-31b9-4f6a-8e25-000000000002", "Persistent Python workspace. Each user's files are saved.",
 			spec.Spec{
 				Title:      "JupyterLab",
 				Repository: "quay.io/jupyter/scipy-notebook",

@@ -29,7 +29,7 @@ var builtInRuntimes = sync.OnceValue(func() []BuiltIn {
 		spec.Spec{Title: "Shiny", Repository: "rocker/shiny", Tag: "4.4.2", Port: 3838, MainFile: "app.R",
 			Command: launcher.R("keep.R", "shiny.R")})
 	jupyter := runtime("jupyter", "a95e4c38-07f1-4d62-8cb9-000000000009",
-		"A folder of notebooks, with a temporary copy for each user.", environment.Framework{"python:jupyterlab"},
+		"Temporary copies of your notebooks. Changes are not saved.", environment.Framework{"python:jupyterlab"},
 		spec.Spec{
 			Title:       "Jupyter",
 			Repository:  "quay.io/jupyter/scipy-notebook",

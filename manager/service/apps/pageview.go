@@ -18,8 +18,13 @@ type PageView struct {
 	ShowsDocker bool
 	// ShowsHistory means that the user may compare the revisions, which a published version has, too.
 	ShowsHistory bool
+	// ShowsInternals means that the pages present the settings, the image, the host and the resource usage. Guests, who
+	// can only open the app, have no use for them.
+	ShowsInternals bool
+	// ShowsPackages means that the Code tab has a page with the installed packages.
+	ShowsPackages bool
 
-	LogsTab, CodeTab, PackagesTab, InstancesTab, VolumesTab, RevisionsTab, VersionsTab bool
+	LogsTab, CodeTab, InstancesTab, VolumesTab, RevisionsTab, VersionsTab bool
 
 	CanShare, CanCopy, CanMakeTemplate, CanMove, CanWithdraw bool
 	// CanEdit means that the user may change the settings or deploy code.
@@ -33,16 +38,19 @@ func (v *ContainerView) Page() PageView {
 	settings, may := v.Spec(), v.Rights
 	whole, frozen := !v.InPool(), v.Container.Version != nil
 	inspects := whole && may[auth.ViewLogs]
+	mounts := len(settings.Volumes)+len(settings.DataMounts) > 0
 	p := PageView{
 		Version:      v.PublishedVersion(),
 		ShowsDocker:  !v.IsPool(),
 		ShowsHistory: inspects,
 
+		ShowsInternals: may[auth.ViewLogs],
+		ShowsPackages:  inspects && !frozen && settings.Installs(),
+
 		LogsTab:      may[auth.ViewLogs],
 		CodeTab:      inspects && settings.IsRuntime(),
-		PackagesTab:  inspects && !frozen && settings.Installs(),
 		InstancesTab: inspects,
-		VolumesTab:   !frozen && (len(settings.Volumes)+len(settings.DataMounts) > 0 || may[auth.EditContainer]),
+		VolumesTab:   !frozen && (mounts && may[auth.ViewLogs] || may[auth.EditContainer]),
 		RevisionsTab: inspects && !frozen,
 		VersionsTab:  whole && !frozen,
 

@@ -24,13 +24,14 @@ func TestPage_FollowsModeAndRole(t *testing.T) {
 	}
 
 	want := apps.PageView{
-		ShowsDocker: true, ShowsHistory: true,
+		ShowsDocker: true, ShowsHistory: true, ShowsInternals: true,
 		LogsTab: true, InstancesTab: true, VolumesTab: true, RevisionsTab: true, VersionsTab: true,
 		CanShare: true, CanCopy: true, CanMakeTemplate: true, CanMove: true, CanEdit: true,
 	}
 	require.Equal(t, want, page("owner", single))
 	want.ShowsDocker, want.LinksOwnInstance = false, true
 	require.Equal(t, want, page("owner", pool))
-	require.Equal(t, apps.PageView{Parent: pool, ShowsDocker: true, LogsTab: true}, page("owner", instance))
+	require.Equal(t, apps.PageView{Parent: pool, ShowsDocker: true, ShowsInternals: true, LogsTab: true},
+		page("owner", instance))
 	require.Equal(t, apps.PageView{VersionsTab: true, CanShare: true, LinksOwnInstance: true}, page("guest", pool))
 }

@@ -13,8 +13,8 @@ func (p *plan) switches() bool {
 	return p.runtime != nil && (p.former == nil || p.former.ID != p.runtime.ID)
 }
 
-// runtimeFields only work together, so edits of them do not survive a change of the runtime.
-var runtimeFields = []string{"repository", "tag", "container_port", "container_path", "heartbeat_url", "command",
+// RuntimeFields only work together, so edits of them do not survive a change of the runtime.
+var RuntimeFields = []string{"repository", "tag", "container_port", "container_path", "heartbeat_url", "command",
 	"entrypoint", "init", "keep_prefix", "protocol", "bundle_path", fieldMainFile, "lock_file", "install_command"}
 
 // adopt takes the settings of a runtime. Those that differ from the former runtime are the user's, and stay.
@@ -24,7 +24,7 @@ func adopt(s *spec.Spec, former, runtime *spec.Spec) {
 		case fieldTitle, "description", "detect", fieldEnvironment, fieldSecretKeys, spec.FieldRegistryPassword:
 			continue
 		}
-		if slices.Contains(runtimeFields, f.Name) || f.Value.Text(s) == f.Value.Text(former) {
+		if slices.Contains(RuntimeFields, f.Name) || f.Value.Text(s) == f.Value.Text(former) {
 			raw, _ := json.Marshal(f.Value.JSON(runtime)) // the REST API does the same
 			f.Value.SetJSON(s, func(v any) bool { return json.Unmarshal(raw, v) == nil })
 		}

@@ -124,7 +124,7 @@ func (p *plan) differences() (list []Difference) {
 		}
 	}
 	for _, d := range p.Differences {
-		automatic := !p.given(d.Field) && slices.Contains(runtimeFields, d.Field) && d.Field != fieldMainFile
+		automatic := !p.given(d.Field) && slices.Contains(RuntimeFields, d.Field) && d.Field != fieldMainFile
 		if d.Field == fieldEnvironment {
 			automatic = !given[d.Variable] && !d.Secret
 		}

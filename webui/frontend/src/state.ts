@@ -24,6 +24,8 @@ export interface LiveState {
   // Only events have these: the HTML that explains a failure, and the action that has a button.
   failure?: string;
   primary?: string;
+  // After a failed deployment, "Deploy new code" precedes "Open" or replaces it.
+  redeploy?: "first" | "only";
   // The HTML of the blocked destinations, if there are any.
   blocked?: string;
   // The HTML of the active operations, if there are any.
@@ -77,4 +79,11 @@ export function apply(root: HTMLElement, s: LiveState): void {
   const open = root.querySelector<HTMLAnchorElement>("[data-open]");
   const ready = s.state === "running" && s.answering && !s.starting;
   if (open) open.href = (ready ? open.dataset.app : open.dataset.lobby) ?? "";
+  const redeploy = root.querySelector<HTMLElement>("[data-redeploy]");
+  if (redeploy) {
+    redeploy.hidden = !s.redeploy;
+    open?.classList.toggle("btn-primary", !s.redeploy);
+    open?.classList.toggle("btn-outline-secondary", !!s.redeploy);
+    open?.classList.toggle("d-none", s.redeploy === "only");
+  }
 }
