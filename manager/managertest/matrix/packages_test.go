@@ -107,7 +107,7 @@ func drawing(packages map[string][]string) string {
 // TestTheDrawingOfPackagesIsUpToDate holds docs/internals/CONTRIBUTING.md against the imports.
 func TestTheDrawingOfPackagesIsUpToDate(t *testing.T) {
 	const begin, end = "<!-- packages -->\n```\n", "```\n<!-- /packages -->"
-	file := filepath.Join(repository, "docs", "internals", "internals/CONTRIBUTING.md")
+	file := filepath.Join(repository, "docs", "internals", "CONTRIBUTING.md")
 	page, err := os.ReadFile(file)
 	require.NoError(t, err)
 	before, rest, found := strings.Cut(string(page), begin)
@@ -216,7 +216,7 @@ var mentioned = regexp.MustCompile("\\]\\(([^)#:]+)(?:#[^)]*)?\\)|`((?:[a-z0-9_.
 func TestDevelopersPagesNameRealFiles(t *testing.T) {
 	pages, err := filepath.Glob(filepath.Join(repository, "docs", "internals", "decisions", "*.md"))
 	require.NoError(t, err)
-	for _, page := range append(pages, filepath.Join(repository, "docs", "internals", "internals/CONTRIBUTING.md")) {
+	for _, page := range append(pages, filepath.Join(repository, "docs", "internals", "CONTRIBUTING.md")) {
 		text, err := os.ReadFile(page)
 		require.NoError(t, err)
 		for _, found := range mentioned.FindAllStringSubmatch(string(text), -1) {
