@@ -161,12 +161,17 @@ func (ui *UI) quotaPage(v *request) (p quotaPage, project string, err error) {
 	}
 	const byDefault, most msg.Text = "Optional size, such as 10 GiB, for apps that set no limit.",
 		"Optional size that no app's limit can exceed."
+	cpuDefault := size("cpu_default", "Default CPU limit", 0,
+		"Optional limit for apps that set none; under a CPU quota, the built-in default is at most 1.")
+	if q.Defaults.MilliCPUs > 0 {
+		cpuDefault.Value = spec.FormatCPUs(q.Defaults.MilliCPUs)
+	}
 	shares := sharesOf(q)
 	p.Fields = []field{
 		limit("running", "Running instances", shares[0], "Includes instances that are starting; leave empty for no "+
 			"quota."),
 		limit("cpus", "CPUs", shares[1], "Total CPU limit of running instances. An instance without a limit counts "+
-			"with its reservation, and one with neither cannot start."),
+			"with its reservation, and one with neither gets the default limit."),
 		limit("memory", "Memory", shares[2], "Total memory, counted like CPUs, such as 32 GiB."),
 		limit("files", "Small files", shares[3], "Total size of all small files, such as 100 MiB."),
 		limit("images", "Images and code", shares[4],
@@ -175,6 +180,9 @@ func (ui *UI) quotaPage(v *request) (p quotaPage, project string, err error) {
 		size("volume_max", "Maximum volume limit", q.Volume.Max, most),
 		size("layer_default", "Default writable layer limit", q.Layer.Default, byDefault),
 		size("layer_max", "Maximum writable layer limit", q.Layer.Max, most),
+		cpuDefault,
+		size("memory_default", "Default memory limit", q.Defaults.MemoryBytes,
+			"Optional limit for apps that set none; under a memory quota, the built-in default is at most 2 GiB."),
 	}
 	return p, project, nil
 }
@@ -192,7 +200,7 @@ func (ui *UI) setQuota(v *request) error {
 	if err != nil {
 		return err
 	}
-	var texts [9]string
+	var texts [11]string
 	for i := range p.Fields {
 		p.Fields[i].Value = strings.Clone(v.FormValue(p.Fields[i].Name))
 		if texts[i] = strings.TrimSpace(p.Fields[i].Value); texts[i] == "" {
@@ -209,6 +217,8 @@ func (ui *UI) setQuota(v *request) error {
 		VolumeMax:     texts[6],
 		LayerDefault:  texts[7],
 		LayerMax:      texts[8],
+		CPUDefault:    texts[9],
+		MemoryDefault: texts[10],
 	}.Parse()
 	if err == nil {
 		_, err = ui.svc.Projects.SetQuota(v.UserContext(), v.Actor, project, change)

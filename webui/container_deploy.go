@@ -2,7 +2,6 @@ package webui
 
 import (
 	"cmp"
-	"encoding/json"
 	"errors"
 	"maps"
 	"net/url"
@@ -56,11 +55,8 @@ func (ui *UI) deployFrom(v *request, project string, value func(name string) str
 		Bundle:         value("bundle"),
 		Runtime:        value("runtime"),
 		Config:         value("config"),
+		Settings:       enteredSettings(value),
 		DryRun:         true,
-	}
-	if file := strings.TrimSpace(value("main_file")); file != "" {
-		text, _ := json.Marshal(file) // a string always encodes
-		in.Settings = map[string]json.RawMessage{"main_file": text}
 	}
 	plan, problem := ui.svc.Deploy.Deploy(v.UserContext(), v.Actor, project, in)
 	previews := value("preview") != "" || value("candidate") != "" // the user has not seen this plan
@@ -149,6 +145,7 @@ func (ui *UI) deployForm(v *request, project string, value func(string) string, 
 	}
 	p.Fields = append(p.Fields, runtimeField(all, value("runtime"), plan, problem))
 	p.Fields = append(p.Fields, planFields(value, plan, problem)...)
+	p.Fields = append(p.Fields, deploySettingFields(value)...)
 	return p, err
 }
 

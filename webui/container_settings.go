@@ -58,6 +58,11 @@ func (ui *UI) appSettings(v *request) error {
 	if s.Bundle != "" {
 		p.Technical = append(p.Technical, detailRow{Label: "Code digest", Value: msg.Verbatim(s.Bundle)})
 	}
+	limits, err := ui.defaultLimitRows(&view)
+	if err != nil {
+		return err
+	}
+	p.Basics = append(p.Basics, limits...)
 	if view.Page().ShowsDocker {
 		p.Technical = append(p.Technical, ui.dockerRows(view)...)
 	}

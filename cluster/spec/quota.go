@@ -13,6 +13,8 @@ type QuotaChange struct {
 	Running, MilliCPUs, MemoryBytes, FileBytes, ImageBytes **int64
 	// The size limits of each volume and each writable layer.
 	VolumeDefault, VolumeMax, LayerDefault, LayerMax **int64
+	// The limits of instances that set none.
+	CPUDefault, MemoryDefault **int64
 }
 
 // NoQuota is how people write that there is no quota.
@@ -27,6 +29,8 @@ type QuotaText struct {
 	Images  string // such as 20 GiB
 
 	VolumeDefault, VolumeMax, LayerDefault, LayerMax string // such as 10 GiB
+
+	CPUDefault, MemoryDefault string // like CPUs and Memory
 }
 
 // Parse reads the text. The error names the fields that are wrong.
@@ -59,6 +63,10 @@ func (t QuotaText) Parse() (change QuotaChange, err error) {
 	change.VolumeMax = read("volume_max", t.VolumeMax, size, notation.Memory)
 	change.LayerDefault = read("layer_default", t.LayerDefault, size, notation.Memory)
 	change.LayerMax = read("layer_max", t.LayerMax, size, notation.Memory)
+	change.CPUDefault = read("cpu_default", t.CPUDefault, "Enter a number of CPUs such as 2 or 0.5, or none.",
+		notation.CPUs)
+	change.MemoryDefault = read("memory_default", t.MemoryDefault, "Enter a size such as 8 GiB, or none.",
+		notation.Memory)
 	return change, wrong.Err()
 }
 

@@ -111,6 +111,7 @@ func (c single) update(tx *Tx, restart bool) error {
 	before := c.Primary.used()
 	if c.follow(); restart {
 		c.Primary.ReportSeq = 0
+		return c.Primary.admit(tx, before)
 	}
 	return tx.checkQuota(c.Project, before, c.Primary.used())
 }

@@ -178,11 +178,6 @@ func (c *ContainerUpdated) checkSite(tx *Tx, before, cont *Container, restart bo
 			return err
 		}
 	}
-	if before.Status.Active() {
-		if err := tx.checkStillCounted(cont.Project, &before.Spec, &cont.Spec); err != nil {
-			return err
-		}
-	}
 	if restart || !slices.Equal(cont.Spec.DataMounts, before.Spec.DataMounts) {
 		if err := tx.CheckData(cont.Project, &cont.Spec); err != nil {
 			return err

@@ -132,6 +132,9 @@ func (w *Workload) setGoal(tx *Tx, a Action, user string, at time.Time) error {
 		if err := tx.checkStart(w.Container.ID, w.Project, w.Spec(), t.status(), w.Instance.Visitor); err != nil {
 			return err
 		}
+		if !w.IsPool() {
+			return w.Instance.admit(tx, before)
+		}
 	}
 	return tx.checkQuota(w.Project, before, t.used())
 }

@@ -10,7 +10,7 @@ import (
 
 // beginStandIn passes the current revision to the primary instance. The caller saves the container.
 func (c *Container) beginStandIn(tx *Tx, trial *Instance, at time.Time) error {
-	c.StandIn = trial.ID
+	c.StandIn, c.Primary.Defaults = trial.ID, trial.Defaults
 	c.Status.Used, c.Status.Pinned, c.Status.NewImage = trial.Status.Used, trial.Status.Pinned, false
 	single{c}.follow()
 	if c.Status.Pending() || c.Status.State != Running {

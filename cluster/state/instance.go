@@ -48,6 +48,9 @@ type Instance struct {
 	Dependencies StartDependencies `cbor:",omitzero"`
 	// DiskStop is the last stop because of disk usage; see StoppedForDisk.
 	DiskStop *DiskStop `cbor:",omitempty"`
+	// Defaults are the default limits at the last start, so that quotas count what Docker enforces. They are stored even
+	// if Spec has limits, because a rollback can remove those.
+	Defaults Limits `cbor:",omitzero"`
 }
 
 // InPool reports whether the instance is not its container's primary one.

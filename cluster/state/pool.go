@@ -51,8 +51,7 @@ func (in *Instance) startInPool(tx *Tx, user, via string, at time.Time) error {
 	}
 	in.goal(action, user, at)
 	in.Status.Retries = 0
-	err := errors.Join(tx.checkStart(in.Container, in.Project, &in.Spec, &in.Status, in.Visitor),
-		tx.checkQuota(in.Project, before, in.used()))
+	err := errors.Join(tx.checkStart(in.Container, in.Project, &in.Spec, &in.Status, in.Visitor), in.admit(tx, before))
 	if err != nil {
 		return err
 	}

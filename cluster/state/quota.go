@@ -2,7 +2,6 @@ package state
 
 import (
 	"cmp"
-	"errors"
 	"math"
 	"strconv"
 	"time"
@@ -22,7 +21,7 @@ type Quota struct {
 	// Running counts containers from the wish to start one until it is stopped.
 	Running *int64
 	// MilliCPUs (thousandths of a CPU) and MemoryBytes count the limits of these containers, and the reservation of one
-	// without a limit. One that has neither can't be started where there is a quota.
+	// without a limit. One that has neither gets a default limit; below feature level 7, it cannot start.
 	MilliCPUs, MemoryBytes *int64
 	// FileBytes counts small files, uploads under way included.
 	FileBytes *int64
@@ -30,13 +29,16 @@ type Quota struct {
 	ImageBytes *int64 `cbor:",omitempty"`
 	// Volume and Layer limit each volume and each writable layer, not their sum.
 	Volume, Layer SizeLimit `cbor:",omitzero"`
+	// Defaults are for instances without limits; see DefaultLimits. A project's values replace the site's.
+	Defaults Limits `cbor:",omitzero"`
 }
 
 func (q Quota) validate() error {
 	f := fault.Fields{}
 	for field, n := range map[string]*int64{"running": q.Running, "cpus": q.MilliCPUs, "memory": q.MemoryBytes,
 		"files": q.FileBytes, "volume_default": &q.Volume.Default, "volume_max": &q.Volume.Max,
-		"layer_default": &q.Layer.Default, "layer_max": &q.Layer.Max, "images": q.ImageBytes} {
+		"layer_default": &q.Layer.Default, "layer_max": &q.Layer.Max, "images": q.ImageBytes,
+		"cpu_default": &q.Defaults.MilliCPUs, "memory_default": &q.Defaults.MemoryBytes} {
 		if n != nil && (*n < 0 || *n > spec.MaxQuota) {
 			f.Add(field, "Enter 0 or a positive number, or leave the field empty for no quota.")
 		}
@@ -63,6 +65,9 @@ type QuotaSet struct {
 }
 
 func (c *QuotaSet) needs() FeatureLevel {
+	if c.Quota.Defaults != (Limits{}) {
+		return Level7
+	}
 	if c.Quota.ImageBytes != nil {
 		return ReleaseA3110a68
 	}
@@ -117,19 +122,8 @@ func (in *Instance) used() (u Used) {
 	if !in.counts() {
 		return u
 	}
-	return shareOf(&in.Spec)
-}
-
-// shareOf is what one running instance with these settings takes of quotas.
-func shareOf(s *spec.Spec) Used {
-	return Used{1, orOther(s.LimitMilliCPUs, s.ReservedMilliCPUs), orOther(s.LimitMemory, s.ReservedMemory)}
-}
-
-func orOther(n, other int64) int64 {
-	if n == 0 {
-		return other
-	}
-	return n
+	l := in.Limits()
+	return Used{1, cmp.Or(l.MilliCPUs, in.Spec.ReservedMilliCPUs), cmp.Or(l.MemoryBytes, in.Spec.ReservedMemory)}
 }
 
 func (u Used) plus(sign int64, v Used) Used {
@@ -181,31 +175,16 @@ func (tx *Tx) checkQuota(project string, before, after Used) error {
 	return nil
 }
 
-// checkStillCounted rejects an update that removes the last CPU or memory value of a running container under such a
-// quota. checkQuota would take that for a reduction, although the container could then use its whole host.
-func (tx *Tx) checkStillCounted(project string, before, after *spec.Spec) error {
-	was, is := shareOf(before), shareOf(after)
-	dropsCPUs, dropsMemory := was.MilliCPUs > 0 && is.MilliCPUs == 0, was.MemoryBytes > 0 && is.MemoryBytes == 0
-	if tx.FeatureLevel() < Level7 || !dropsCPUs && !dropsMemory {
-		return nil
-	}
-	own, _, ownErr := tx.QuotaOf(project)
-	site, _, siteErr := tx.SiteQuota()
-	switch err := errors.Join(ownErr, siteErr); {
-	case err != nil:
-		return err
-	case dropsCPUs && cmp.Or(own.MilliCPUs, site.MilliCPUs) != nil:
-		return fault.New(fault.Conflict, "A CPU quota applies, so a running app must keep a CPU limit or reservation.")
-	case dropsMemory && cmp.Or(own.MemoryBytes, site.MemoryBytes) != nil:
-		return fault.New(fault.Conflict, "A memory quota applies, so a running app must keep a memory limit or "+
-			"reservation.")
-	}
-	return nil
-}
-
 // check refuses more where used is up. whole is what the container has then.
 func (q Quota) check(tx *Tx, used, more, whole Used, whose msg.Text) error {
 	remedy := tx.worded("Stop an unused app, or ask an administrator to raise the quota.")
+	cpuRemedy, memoryRemedy := remedy, remedy
+	if tx.FeatureLevel() >= Level7 {
+		cpuRemedy = "Lower the app's CPU limit (in the form, with --cpu-limit, or as cpu_limit in kiosc.yaml), " +
+			"stop an unused app, or ask an administrator to raise the quota."
+		memoryRemedy = "Lower the app's memory limit (in the form, with --memory-limit, or as memory_limit in " +
+			"kiosc.yaml), stop an unused app, or ask an administrator to raise the quota."
+	}
 	switch {
 	case q.Running != nil && more.Running > 0 && used.Running+more.Running > *q.Running:
 		return fault.New(fault.Conflict, tx.worded(msg.New("The instance quota of %s is reached: %s of %s instances "+
@@ -218,7 +197,7 @@ func (q Quota) check(tx *Tx, used, more, whole Used, whose msg.Text) error {
 		return fault.New(fault.Conflict, msg.New("The CPU quota of %s does not allow %s more CPUs: %s of %s are in "+
 			"use. %s",
 			whose, spec.FormatCPUs(more.MilliCPUs), spec.FormatCPUs(used.MilliCPUs), spec.FormatCPUs(*q.MilliCPUs),
-			remedy))
+			cpuRemedy))
 	case q.MemoryBytes != nil && whole.MemoryBytes == 0:
 		return fault.New(fault.Conflict, tx.worded(msg.New("A memory quota applies to %s. Set a memory limit or "+
 			"reservation for the app, then start it.", whose)))
@@ -226,7 +205,7 @@ func (q Quota) check(tx *Tx, used, more, whole Used, whose msg.Text) error {
 		return fault.New(fault.Conflict, msg.New("The memory quota of %s does not allow another %s: %s of %s are in "+
 			"use. %s",
 			whose, roughSize(more.MemoryBytes), roughSize(used.MemoryBytes), roughSize(*q.MemoryBytes),
-			remedy))
+			memoryRemedy))
 	}
 	return nil
 }

@@ -92,7 +92,11 @@ func (tx *Tx) blockers(c *Container, at time.Time) (list []Instance, pending boo
 
 // quotaBlockers returns nothing if the quotas allow another instance. Other projects never give way.
 func (tx *Tx) quotaBlockers(c *Container) ([]Instance, error) {
-	need := (&Instance{Spec: c.Spec, Status: Status{State: Running}}).used()
+	defaults, err := tx.DefaultLimits(c.Project, &c.Spec)
+	if err != nil {
+		return nil, err
+	}
+	need := (&Instance{Spec: c.Spec, Defaults: defaults, Status: Status{State: Running}}).used()
 	project, inProject, projectErr := tx.QuotaOf(c.Project)
 	site, inSite, siteErr := tx.SiteQuota()
 	fits := func(freed Used) bool {

@@ -66,6 +66,10 @@ func asQuota(v projects.QuotaView) client.Quota {
 		}
 		return &bytes
 	}
+	var cpuDefault *float64
+	if v.Defaults.MilliCPUs > 0 {
+		cpuDefault = new(float64(v.Defaults.MilliCPUs) / 1000)
+	}
 	return client.Quota{
 		Project: orNull(v.Project),
 		Title:   v.Title.String(),
@@ -79,6 +83,8 @@ func asQuota(v projects.QuotaView) client.Quota {
 		VolumeMax:     size(v.Volume.Max),
 		LayerDefault:  size(v.Layer.Default),
 		LayerMax:      size(v.Layer.Max),
+		CPUDefault:    cpuDefault,
+		MemoryDefault: size(v.Defaults.MemoryBytes),
 	}
 }
 
@@ -128,6 +134,8 @@ func (a *API) setQuota(c *fiber.Ctx, actor auth.Actor, project string) error {
 			VolumeMax:     in.limit("volume_max", 1, notation.Memory),
 			LayerDefault:  in.limit("layer_default", 1, notation.Memory),
 			LayerMax:      in.limit("layer_max", 1, notation.Memory),
+			CPUDefault:    in.limit("cpu_default", 1000, notation.CPUs),
+			MemoryDefault: in.limit("memory_default", 1, notation.Memory),
 		}
 	})
 	if err != nil {

@@ -224,20 +224,13 @@ func TestHardening_GuardsCoverEveryEntryPoint(t *testing.T) {
 			"instance quota"},
 		{"running/version", quota("Mice", "running", "1"), ranPushed("", startingVersion), "instance quota"},
 		{"running/import", quota("Mice", "running", "0"), startingImport(nil), "instance quota"},
-		{"cpus/deploy without a limit", quota("Mice", "cpus", "2"), deploying(""), "CPU quota"},
+		{"cpus/deploy without a limit", quota("Mice", "cpus", "0"), deploying(""), "CPU quota"},
 		{"cpus/kiosc.yaml", quota("Mice", "cpus", "2"), deploying("cpu_limit: 4\n"), "CPU quota"},
 		{"cpus/trial", quota("Mice", "cpus", "1"), deployed(limited, deploying("command: other\n")), "CPU quota"},
 		{"cpus/import", quota("site", "cpus", "2"), startingImport(large), "CPU quota"},
-		{"cpus/removed by an update", quota("site", "cpus", "2"),
-			ranPushed(limitFlags, running("container update App --cpu-limit=")), "CPU quota"},
 		{"memory/kiosc.yaml", quota("Mice", "memory", "2g"), deploying("memory_limit: 4 GiB\n"), "memory quota"},
-		{"memory/import without a limit", quota("Mice", "memory", "2g"), startingImport(nil), "memory quota"},
+		{"memory/import without a limit", quota("Mice", "memory", "0"), startingImport(nil), "memory quota"},
 		{"memory/version", quota("Mice", "memory", "1g"), ranPushed(limitFlags, startingVersion), "memory quota"},
-		{"memory/removed by a deployment", quota("Mice", "memory", "2g"),
-			deployed(limited+"volumes: {data: /data}\n", deploying("memory_limit: ''\n")), "memory quota"},
-		{"memory/removed by a rollback", quota("Mice", "memory", "2g"),
-			ranPushed("", after(running("container rollback App 1"), "container update App "+limitFlags)),
-			"memory quota"},
 
 		{"images/deploy", quota("Mice", "images", "0"), deploying(""), "image quota"},
 		{"images/push", quota("site", "images", "0"), pushing(borrowed), "image quota"},
@@ -261,6 +254,31 @@ func TestHardening_GuardsCoverEveryEntryPoint(t *testing.T) {
 			s.ok(words(c.guard.lift)...)
 			s.as("contributor")
 			s.ok(command...)
+		})
+	}
+}
+
+func TestHardening_AppsWithoutLimitsGetTheDefault(t *testing.T) {
+	const limitFlags = "--cpu-limit 1 --memory-limit 1g"
+	for name, attempt := range map[string]attempt{
+		"deploy":  deploying(""),
+		"import":  startingImport(nil),
+		"version": ranPushed("", startingVersion),
+		"update":  ranPushed(limitFlags, running("container update App --memory-limit=")),
+		"deploy in place": deployed("memory_limit: 1 GiB\nvolumes: {data: /data}\n",
+			deploying("memory_limit: ''\n")),
+		"rollback": ranPushed("", after(running("container rollback App 1"), "container update App "+limitFlags)),
+	} {
+		t.Run(name, func(t *testing.T) {
+			s := newDirectSite(t)
+			s.as("contributor")
+			command := attempt(s)
+			s.as("root")
+			s.ok(words("quota set Mice --memory 2g")...)
+			s.as("contributor")
+			s.ok(command...)
+			s.as("root")
+			require.Contains(t, s.ok("quota", "ls"), "512 MiB of 2 GiB")
 		})
 	}
 }

@@ -50,6 +50,14 @@ func usageText(s client.QuotaUsage, of func(float64) string) string {
 	return of(s.Used) + " of " + of(*s.Limit)
 }
 
+// defaultText follows the usage of a resource that has a default limit.
+func defaultText[N int64 | float64](limit *N, of func(float64) string) string {
+	if limit == nil {
+		return ""
+	}
+	return ", default " + of(float64(*limit))
+}
+
 func sizeLimitText(byDefault, most *int64) string {
 	var parts []string
 	if byDefault != nil {
@@ -69,8 +77,8 @@ func showQuotas(w io.Writer, all []client.Quota) error {
 			q.Title,
 			orDash(orEmpty(q.Project)),
 			usageText(q.Running, number),
-			usageText(q.CPUs, number),
-			usageText(q.Memory, human.Bytes[float64]),
+			usageText(q.CPUs, number) + defaultText(q.CPUDefault, number),
+			usageText(q.Memory, human.Bytes[float64]) + defaultText(q.MemoryDefault, human.Bytes[float64]),
 			usageText(q.Files, human.Bytes[float64]),
 			usageText(q.Images, human.Bytes[float64]),
 			sizeLimitText(q.VolumeDefault, q.VolumeMax),
@@ -88,8 +96,9 @@ func newQuotaSet() *cobra.Command {
 		Long: "Changes the specified quotas of a project or the whole site. Use \"none\" to remove a quota. " +
 			"Instances that are already running are not stopped.\n\n" +
 			"An instance counts from its start request until it has stopped. CPU and memory quotas count its limits, " +
-			"or its reservations if it has no limits. Size limits apply to each volume and each writable layer, and " +
-			"a project's override the site's.",
+			"or its reservations if it has no limits. An instance with neither gets a default limit, which is lowered " +
+			"to fit the quota. Size limits apply to each volume and each writable layer. A project's default and " +
+			"size limits override the site's.",
 		Example: "  kiosc quota set Mice --running 10 --memory 32g\n  kiosc quota set site --cpus 64 --files 500m\n  " +
 			"kiosc quota set Mice --running none\n  kiosc quota set site --volume-default 10g --volume-max 100g",
 		Args: cobra.ExactArgs(1),
@@ -116,6 +125,8 @@ func newQuotaSet() *cobra.Command {
 	cmd.Flags().StringVar(&in.Running, "running", "", "maximum number of running instances, or none")
 	cmd.Flags().StringVar(&in.CPUs, "cpus", "", "maximum total CPUs, such as 2.5, or none")
 	cmd.Flags().StringVar(&in.Memory, "memory", "", "maximum total memory, such as 8g, or none")
+	cmd.Flags().StringVar(&in.CPUDefault, "cpu-default", "", "default CPU limit of an instance, or none")
+	cmd.Flags().StringVar(&in.MemoryDefault, "memory-default", "", "default memory limit of an instance, or none")
 	cmd.Flags().StringVar(&in.Files, "files", "", "maximum total size of small files, such as 100m, or none")
 	cmd.Flags().StringVar(&in.Images, "images", "",
 		"maximum total size of pushed images and code, such as 20g, or none")
@@ -124,7 +135,7 @@ func newQuotaSet() *cobra.Command {
 	cmd.Flags().StringVar(&in.LayerDefault, "layer-default", "", "default size limit of a writable layer, or none")
 	cmd.Flags().StringVar(&in.LayerMax, "layer-max", "", "maximum size limit of a writable layer, or none")
 	cmd.MarkFlagsOneRequired("running", "cpus", "memory", "files", "images", "volume-default", "volume-max",
-		"layer-default", "layer-max")
+		"layer-default", "layer-max", "cpu-default", "memory-default")
 	return cmd
 }
 
@@ -155,6 +166,8 @@ func limits(change spec.QuotaChange) client.QuotaInput {
 		VolumeMax:     limit(change.VolumeMax, int64(1)),
 		LayerDefault:  limit(change.LayerDefault, int64(1)),
 		LayerMax:      limit(change.LayerMax, int64(1)),
+		CPUDefault:    limit(change.CPUDefault, 1000.0),
+		MemoryDefault: limit(change.MemoryDefault, int64(1)),
 	}
 }
 

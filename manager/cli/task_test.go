@@ -66,6 +66,8 @@ func TestQuotasOnTheCommandLine(t *testing.T) {
 	require.Contains(t, s.ok("quota", "set", "Mice", "--volume-default", "1g", "--volume-max", "2g"), "1 GiB, max. 2 GiB")
 	require.Contains(t, s.refused(2, "quota", "set", "Mice", "--layer-max", "big"), "--layer-max: Enter a size")
 	require.Contains(t, s.ok("quota", "set", "Mice", "--memory", "none"), "  0 of 10  0 of 2.5  0 B     0 B  ")
+	require.Contains(t, s.ok("quota", "set", "Mice", "--cpu-default", "0.5"), "0 of 2.5, default 0.5")
+	require.Contains(t, s.refused(1, "quota", "set", "Mice", "--memory-default", "1m"), "at least 6 MiB")
 	require.Contains(t, s.ok("quota", "set", "site", "--files", "100m"), "0 B of 100 MiB")
 	require.Regexp(t, `^PROJECT .+\nWhole site  - .+ 0 B of 100 MiB +0 B +- +-\nMice  .+ 0 of 10 `, s.ok("quota", "ls"))
 	require.Contains(t, s.ok("quota", "ls", "--json"), `"title": "Whole site"`)

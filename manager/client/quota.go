@@ -16,6 +16,9 @@ type Quota struct {
 	VolumeMax     *int64 `json:"volume_max,omitempty"`
 	LayerDefault  *int64 `json:"layer_default,omitempty"`
 	LayerMax      *int64 `json:"layer_max,omitempty"`
+	// The limits of instances that set none. If a project's is nil, the site's applies.
+	CPUDefault    *float64 `json:"cpu_default,omitempty"`
+	MemoryDefault *int64   `json:"memory_default,omitempty"` // bytes
 }
 
 // QuotaUsage is the usage and limit of one resource.
@@ -36,6 +39,9 @@ type QuotaInput struct {
 	VolumeMax     Optional[*int64] `json:"volume_max,omitzero"`     // bytes
 	LayerDefault  Optional[*int64] `json:"layer_default,omitzero"`  // bytes
 	LayerMax      Optional[*int64] `json:"layer_max,omitzero"`      // bytes
+
+	CPUDefault    Optional[*float64] `json:"cpu_default,omitzero"`
+	MemoryDefault Optional[*int64]   `json:"memory_default,omitzero"` // bytes
 }
 
 // Quotas lists the quotas of the site and all projects.

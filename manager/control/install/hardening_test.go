@@ -58,6 +58,14 @@ func TestHardening_InstallationGetsTheSitesGuards(t *testing.T) {
 	}
 }
 
+func TestHardening_InstallationKeepsToTheDefaultLimits(t *testing.T) {
+	f := newFixture(t)
+	f.do(&state.QuotaSet{Project: "p1", Quota: state.Quota{MilliCPUs: new(int64(2000))}})
+	f.create("p1", "a", "one")
+	f.start("a", image)
+	require.EqualValues(t, 500, f.runs[0].Limits.LimitMilliCPUs)
+}
+
 func TestHardening_DependenciesCountTowardsTheImageQuota(t *testing.T) {
 	f := newFixture(t)
 	f.create("p1", "a", "one")

@@ -137,8 +137,8 @@ func (i *Installer) describe(r *request, s *Settings) (job transfer.Install, err
 		LockFile: r.lockName(),
 		Limits: wire.Spec{
 			Env:            s.environment(),
-			LimitMilliCPUs: r.in.Spec.LimitMilliCPUs,
-			LimitMemory:    r.in.Spec.LimitMemory,
+			LimitMilliCPUs: r.in.Limits().MilliCPUs,
+			LimitMemory:    r.in.Limits().MemoryBytes,
 			NoFileSoft:     s.NoFileSoft,
 			NoFileHard:     s.NoFileHard,
 			MaxProcesses:   s.MaxProcesses,

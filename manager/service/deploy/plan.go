@@ -116,7 +116,10 @@ func (s *Service) plan(ctx context.Context, a auth.Actor, project string, in Inp
 	if err != nil {
 		return nil, p.locate(err)
 	}
-	return p, s.summarize(ctx, p, &in)
+	if err := s.summarize(ctx, p, &in); err != nil {
+		return p, err
+	}
+	return p, s.noteDefaultLimits(p)
 }
 
 // find looks up the container to update.

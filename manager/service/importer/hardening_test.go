@@ -16,8 +16,8 @@ func TestHardening_ImportedContainersStartUnderTheGuards(t *testing.T) {
 	for refusal, guard := range map[string]state.Command{
 		"no longer allowed": &state.ImageAllowListSet{Patterns: []string{"other.example.org/**"}},
 		"instance quota":    &state.QuotaSet{Quota: state.Quota{Running: new(int64(0))}},
-		"CPU quota":         &state.QuotaSet{Quota: state.Quota{MilliCPUs: new(int64(1000))}},
-		"memory quota":      &state.QuotaSet{Quota: state.Quota{MemoryBytes: new(int64(1 << 30))}},
+		"CPU quota":         &state.QuotaSet{Quota: state.Quota{MilliCPUs: new(int64(0))}},
+		"memory quota":      &state.QuotaSet{Quota: state.Quota{MemoryBytes: new(int64(0))}},
 	} {
 		t.Run(refusal, func(t *testing.T) {
 			t.Parallel()

@@ -25,6 +25,8 @@ type QuotaView struct {
 	Images  Share    `json:"images"`  // bytes
 	// Volume and Layer are the own size limits, without those that a project inherits from the site.
 	Volume, Layer state.SizeLimit `json:"-"`
+	// Defaults are the own default limits, likewise.
+	Defaults state.Limits `json:"-"`
 }
 
 // Share is how much of something is used, and how much there is: nil for no quota.
@@ -59,7 +61,7 @@ func quotaView(tx *state.Tx, project string, title msg.Text) (v QuotaView, err e
 	if v.Images.Limit = q.ImageBytes; err == nil {
 		v.Images.Used, err = tx.PushedBytes(project)
 	}
-	v.Volume, v.Layer = q.Volume, q.Layer
+	v.Volume, v.Layer, v.Defaults = q.Volume, q.Layer, q.Defaults
 	return v, err
 }
 
@@ -156,7 +158,7 @@ func (s *Service) SetQuota(ctx context.Context, a auth.Actor, project string,
 			*one.now = *one.to
 		}
 	}
-	if err := changeSizeLimits(&q, change); err != nil {
+	if err := changeLimits(&q, change); err != nil {
 		return v, err
 	}
 	e := timeline.NewEvent(a, timeline.AppAdmin, project, "quota_set", quotaEvent(project))
@@ -170,19 +172,26 @@ func (s *Service) SetQuota(ctx context.Context, a auth.Actor, project string,
 	return s.Quota(a, project)
 }
 
-func changeSizeLimits(q *state.Quota, change spec.QuotaChange) error {
+func changeLimits(q *state.Quota, change spec.QuotaChange) error {
 	wrong := make(fault.Fields)
-	set := func(field string, limit *int64, to **int64) {
+	setAtLeast := func(field string, limit *int64, to **int64, least int64, tooLow msg.Text) {
 		switch {
 		case to == nil:
 		case *to == nil:
 			*limit = 0
-		case **to < spec.MinDiskLimit:
-			wrong.Add(field, "A size limit must be at least 1 MiB.")
+		case **to < least:
+			wrong.Add(field, tooLow)
 		default:
 			*limit = **to
 		}
 	}
+	set := func(field string, limit *int64, to **int64) {
+		setAtLeast(field, limit, to, spec.MinDiskLimit, "A size limit must be at least 1 MiB.")
+	}
+	setAtLeast("cpu_default", &q.Defaults.MilliCPUs, change.CPUDefault, state.MinLimits.MilliCPUs,
+		"Docker needs a limit of at least 0.01 CPUs.")
+	setAtLeast("memory_default", &q.Defaults.MemoryBytes, change.MemoryDefault, state.MinLimits.MemoryBytes,
+		"Docker needs a limit of at least 6 MiB.")
 	set("volume_default", &q.Volume.Default, change.VolumeDefault)
 	set("volume_max", &q.Volume.Max, change.VolumeMax)
 	set("layer_default", &q.Layer.Default, change.LayerDefault)
