@@ -119,7 +119,7 @@ type Denial struct {
 	Message msg.Text
 	// Query is added to the URL of the lobby.
 	Query string
-	// Page is the path of the site's page with details, for Gone.
+	// Page is the path of the site's page with details, for Gone, or of that to request access, for NoAccess.
 	Page string
 	// Take gives the visitor a place in an app that has a free one, after which the Gate lets the request through; nil
 	// where there is none.

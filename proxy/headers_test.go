@@ -201,6 +201,22 @@ func TestDenials(t *testing.T) {
 	}
 }
 
+func TestDenials_OfferToRequestAccess(t *testing.T) {
+	addr, _ := start(t, func(proxy.Credentials) (proxy.Target, error) {
+		return proxy.Target{}, &proxy.Denial{Kind: proxy.NoAccess, Page: "/form"}
+	}, func(context.Context) (net.Conn, error) { return nil, proxy.ErrRefused }, nil)
+	c := dial(t, addr)
+	for accept, want := range map[string]string{
+		"text/html": `<a href="/form" target="_top">Request access</a>`,
+		"*/*":       `"The app does not exist, or you do not have access to it."`,
+	} {
+		c.send(get(base+"/", "Accept: "+accept))
+		resp, body := c.response("GET")
+		require.Equal(t, http.StatusNotFound, resp.StatusCode)
+		require.Contains(t, body, want)
+	}
+}
+
 // A name with a space is no name, but some clients read it as one.
 func TestNamesWithSpacesAreNotPassedOn(t *testing.T) {
 	addr := rawBackend(t, func(c net.Conn, br *bufio.Reader) {

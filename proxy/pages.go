@@ -201,7 +201,12 @@ func (s *Server) denied(req *request, at location, err error) *answer {
 		return a
 	}
 	// One text for both, or it would tell that a hidden app exists.
-	return failure(req, http.StatusNotFound, "The app does not exist, or you do not have access to it.")
+	a := failure(req, http.StatusNotFound, "The app does not exist, or you do not have access to it.")
+	if a.shown != nil && d.Page != "" {
+		a.shown.Text = "This app does not exist, or you have no access."
+		a.shown.Link, a.shown.Label, a.shown.Leaves = at.site+d.Page, "Request access", true
+	}
+	return a
 }
 
 func redirect(status int, location string) *answer {

@@ -96,7 +96,7 @@ func (ui *UI) namedAppForToken(v *request) (view apps.ContainerView, err error) 
 	}
 }
 
-// appByName opens the app of a short URL. If there are several or none, it shows similar apps.
+// appByName opens the app of a short URL. If there are several, it lets the user choose.
 func (ui *UI) appByName(v *request) error {
 	name, err := url.PathUnescape(v.Params("name"))
 	if err != nil {
@@ -114,11 +114,11 @@ func (ui *UI) appByName(v *request) error {
 	switch {
 	case len(found) == 1:
 		return v.Redirect(found[0].Value)
-	case len(found) == 0 && page != "":
-		return errNoPage
-	case len(found) > 1 && (page+rawQuery(v.Ctx) != "" || titleName(named[0].Title) != titleName(name)):
+	case len(found) == 0:
+		return ui.noAppNamed(v, name)
+	case page+rawQuery(v.Ctx) != "" || titleName(named[0].Title) != titleName(name):
 		// The gallery's links would drop the page and the query, and its search knows only current titles.
 		return render(v.Ctx, fiber.StatusOK, choosePage{frame: ui.frame(v, "Open the app"), Projects: found})
 	}
-	return v.Redirect(galleryPath + "?find=" + url.QueryEscape(strings.ReplaceAll(name, "-", " ")))
+	return v.Redirect(similarApps(name))
 }

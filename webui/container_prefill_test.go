@@ -58,14 +58,13 @@ func TestAppsHaveShortNames(t *testing.T) {
 	require.Equal(t, "/containers/proxy/lobby/"+atlas, leads("kidney-atlas-2026"))
 	require.Equal(t, "/containers/proxy/lobby/"+umlaut, leads(url.PathEscape("mäuse")))
 	require.Contains(t, s.get("guest", "/containers/share/"+atlas).body, "/apps/kidney-atlas-2026-"+atlas[:8]+`"`)
-	require.Equal(t, "/apps/?find=kidney", leads("kidney"), "no such name")
+	require.Contains(t, s.get("guest", "/apps/kidney").body, `href="/apps/?find=kidney"`, "no such name")
 	require.Equal(t, "/containers/proxy/lobby/"+atlas, leads("any-title-"+atlas[:8]))
-	require.Equal(t, "/apps/?find="+atlas[:7], leads(atlas[:7]), "too short for an ID")
-	require.Equal(t, "/apps/?find="+atlas[:8], s.get("outsider", "/apps/"+atlas[:8]).header.Get("Location"))
+	require.Empty(t, leads(atlas[:7]), "too short for an ID")
+	require.Equal(t, http.StatusNotFound, s.get("outsider", "/apps/"+atlas[:8]).status)
 	dated := s.Container("Run 20260101")
 	require.Equal(t, "/containers/proxy/lobby/"+dated, leads("run-20260101"), "a title that ends like an ID")
 	s.Container("kidney atlas 2026")
 	require.Equal(t, "/apps/?find=kidney+atlas+2026", leads("kidney-atlas-2026"), "two of them")
-	require.Equal(t, "/apps/?find=kidney+atlas+2026",
-		s.get("outsider", "/apps/kidney-atlas-2026").header.Get("Location"), "tells nothing")
+	require.Equal(t, http.StatusNotFound, s.get("outsider", "/apps/kidney-atlas-2026").status, "tells nothing")
 }

@@ -89,6 +89,8 @@ func (ui *UI) fail(c *fiber.Ctx, err error) error {
 	if status == fiber.StatusNotFound || errors.Is(err, errScript) {
 		if app, ok := ui.misrouted(c); ok {
 			message = misroutedMessage(app, c.Path())
+		} else if status == fiber.StatusNotFound && ui.offerAccess(c) {
+			return nil
 		}
 	}
 	if c.Locals(languageKey{}) == nil { // an address that no handler has

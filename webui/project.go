@@ -34,6 +34,7 @@ func (ui *UI) registerProjects(app *fiber.App) {
 	app.Post("/project/preview", ui.page(ui.previewReadme))
 	ui.registerMembers(app)
 	ui.registerInvites(app)
+	ui.registerAccessRequests(app)
 	ui.registerNetwork(app)
 	app.Get("/project/:project", ui.page(ui.project))
 	ui.registerFollowed(app, "/project/:project", ui.inProject)

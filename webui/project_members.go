@@ -58,9 +58,11 @@ type membersPage struct {
 	Unknown string
 	Invites []inviteRow
 	Error   msg.Text
+
+	Requests []accessRequestRow
 }
 
-var membersTemplate = parse("members.html")
+var membersTemplate = parse("members.html", "access_requests.html")
 
 // Render writes the page.
 func (p membersPage) Render(w io.Writer) error { return membersTemplate.Execute(w, p) }
@@ -102,6 +104,9 @@ func (ui *UI) membersPage(v *request) (p membersPage, view projects.View, err er
 	}
 	if p.CanUpdate {
 		if p.User, p.Role, err = ui.newMember(v, members, roles); err != nil {
+			return p, view, err
+		}
+		if p.Requests, err = ui.accessRequestRows(v, view.ID, roles); err != nil {
 			return p, view, err
 		}
 	}

@@ -182,6 +182,8 @@ var commandTable = []commandRow{
 	row[ContentVerified](299, 7, harmless),
 	row[DeploymentDraftSaved](300, 7, harmless),
 	row[VolumeWritten](310, 7, harmless),
+	row[AccessRequested](340, 7, harmless),
+	row[AccessDecided](341, 7),
 }
 
 // trait is a set of optional properties of a command.

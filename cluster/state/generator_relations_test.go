@@ -253,6 +253,11 @@ func (g *generator) relateAccounts(v any) {
 	case *OwnershipTransferred:
 		r := anyRecord[RoleAssignment](g, bucketRoles)
 		c.Project, c.NewOwner = r.Project, r.User
+	case *AccessRequested:
+		c.Project, c.User = g.anyKey(bucketProjects), g.anyKey(bucketUsers)
+	case *AccessDecided:
+		r := anyRecord[AccessRequest](g, bucketAccessRequests)
+		c.Project, c.User, c.At, c.Role = r.Project, r.User, r.CreatedAt, oneOf(g, "", Guest, c.Role)
 	case *InviteRevoked:
 		i := anyRecord[Invite](g, bucketInvites)
 		c.Project, c.ID = i.Project, i.ID

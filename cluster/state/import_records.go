@@ -72,7 +72,7 @@ func (tx *Tx) replaceUser(id string, by *User) error {
 		err = errors.Join(err, tx.transferOwnership(p.ID, id, by.ID))
 	}
 	return errors.Join(err, err2, tx.forgetSessions(id, nil), tx.unnameUser(&old), tx.delete(bucketUsers, []byte(id)),
-		tx.countUserWrite(),
+		tx.countUserWrite(), tx.forgetAccessRequestsBy(id),
 		tx.delete(bucketLastLogins, []byte(id)))
 }
 

@@ -260,7 +260,7 @@ func (in invariants) files() {
 func (in invariants) noOrphans() {
 	for parent, children := range map[string][][]byte{
 		"projects": {bucketTitles, bucketRoles, bucketGroupRoles, bucketInvites, bucketRegistries, bucketFileNames,
-			bucketEgress, bucketBlocked},
+			bucketEgress, bucketBlocked, bucketAccessRequests},
 		string(in.tx.layout().containers()): {bucketPools, bucketRevisions, bucketLinks, bucketSeats, bucketQueue,
 			bucketFavourites, bucketPictures, bucketAccesses, bucketVersionNames, bucketVersionChecks},
 		"log_meta": {bucketLogs},

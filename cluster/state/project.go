@@ -357,7 +357,7 @@ func (tx *Tx) removeIfEmptied(id string) error {
 	}
 	if err := errors.Join(tx.removeInvites(id), tx.removeFilesOf(id), tx.removeQuota(id), tx.forgetGiven(id),
 		tx.removeTemplatesOf(id), tx.removeRegistriesOf(id), tx.forgetVolumesOf(id),
-		tx.forgetDataOf(id), tx.removeImagesOf(id), tx.removeEgressOf(id),
+		tx.forgetDataOf(id), tx.removeImagesOf(id), tx.removeEgressOf(id), tx.clear(bucketAccessRequests, key(id, "")),
 		tx.clear(bucketMails, key(id, "")), tx.clear(bucketDrafts, key(id, ""))); err != nil {
 		return err
 	}

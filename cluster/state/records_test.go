@@ -58,6 +58,8 @@ var recordTypes = map[string]any{
 	"image_tags":                 ImageTag{},
 	"instance_records":           instanceRecord{},
 	"instances":                  FlatContainer{},
+	"access_attempts":            accessAttempts{},
+	"access_requests":            AccessRequest{},
 	"invite_hashes":              nil,
 	"invites":                    Invite{},
 	"join_tokens":                nil,

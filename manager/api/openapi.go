@@ -46,6 +46,7 @@ var tags = []struct{ prefix, name string }{
 	{"/containers/api/data-mounts/", "Data mounts"}, {"/kioscadmin/api/data-mounts/", "Data mounts"},
 	{"/containers/", "Containers"}, {"/volumes/", "Volumes"}, {"/operations/", "Operations"},
 	{"/containertemplates/", "Container templates"}, {"/files/", "Small files"}, {"/project/api/roles/", "Members"},
+	{"/project/api/access-requests/", "Members"},
 	{"/project/api/invites/", "Invites"}, {"/project/api/users/", "Users"}, {"/project/", "Projects and categories"},
 	{"/timeline/", "Timeline"}, {"/notices/", "Notices"}, {"/kioscadmin/api/notices/", "Notices"},
 	{"/kioscadmin/api/users/", "Users"}, {"/kioscadmin/api/tokens/", "API tokens"},

@@ -58,6 +58,7 @@ func (a *API) registerProjects(app *fiber.App) {
 		})
 	a.registerRoles(api)
 	a.registerInvites(api)
+	a.registerAccessRequests(api)
 	a.registerUsers(api)
 	a.registerSettings(api)
 	a.registerEgress(api)

@@ -228,6 +228,7 @@ func fillForLayout(k *testbed.Kiosc, b *browser) []string {
 	k.CLI("user", "add", "maximiliane.schmidt-wolkenstein", "--email",
 		"maximiliane.schmidt-wolkenstein@genomics.example.org", "--full-name", "Maximiliane Schmidt-Wolkenstein")
 	k.CLI("member", "add", "Demo", "maximiliane.schmidt-wolkenstein", "contributor")
+	requestAccessForLayout(k, b, last)
 	k.CLI("announcement", "add", "Kiosc is updated tonight at 20:00.", "--public", "--mail")
 	k.CLI("data-mount", "set", "reference-genomes", "nfs.example.org:/export/genomics/reference-genomes",
 		"--description", "Human, mouse and zebrafish, with the annotations of Ensembl")
@@ -238,6 +239,7 @@ func fillForLayout(k *testbed.Kiosc, b *browser) []string {
 		"/kioscadmin/users/create", "/logout/", "/nowhere", "/apps/?view=table", "/apps/?view=tiles",
 		"/containers/move/" + last, "/search/?q=atlas", "/manual/apps", "/manual/?q=backup",
 		"/notices/", "/notices/mails", "/kioscadmin/announcement/create",
+		"/apps/kidney-atlas-3f2a9c1e", // offers to request access
 		"/containers/create/", "/containers/detail/" + running, "/containers/detail/" + last,
 		"/containers/update/" + last, "/containers/share/" + last, "/containers/logs/" + running,
 		"/containers/settings/" + last, "/containers/instances/" + running, "/containers/volumes/" + last,

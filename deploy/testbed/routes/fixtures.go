@@ -140,6 +140,9 @@ func (s *Site) create(fixture string) string {
 		return ""
 	case "inviteSecret":
 		return path.Base(s.rest(newInvite, "link"))
+	case "requester":
+		s.must(s.Submit(User, "/access/request", s.expand("app={container}")))
+		return s.expand("{user}")
 	case "deviceCode":
 		return s.rest(newDevice, "device_code")
 	case "deviceRequest":

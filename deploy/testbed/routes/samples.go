@@ -107,6 +107,11 @@ var samples = []Sample{
 	{routes: `/invites/(accept|new)/`, fields: ":secret={inviteSecret}",
 		form: "/project/invites/accept/{inviteSecret}"},
 	{routes: `/invites/accept/`, as: User},
+	{routes: `POST /access/request`, fields: "app={container}&project=&message=Hello", as: User, Level: 7,
+		Unreleased: true},
+	{routes: `POST /project/(api/access-requests|members)/(approve|decline)/`, needs: "{requester}", Level: 7,
+		FollowUp: true, Unreleased: true},
+	{routes: `POST /project/members/(approve|decline)/`, form: "/project/members/{project}", fields: "user={requester}"},
 	{routes: `/project/api/settings/retrieve`, fields: "?plugin_name=projectroles&?setting_name=ip_restrict"},
 	{routes: `/project/api/settings/set`,
 		fields: "plugin_name=projectroles&setting_name=ip_allow_list&value=127.0.0.1"},
@@ -273,7 +278,8 @@ var samples = []Sample{
 	{routes: write + `/quota/.*`, fields: "running=1000"},
 	{routes: `PATCH .*/quota/site`,
 		undo: `PATCH /containers/api/quota/site {"running":null,"cpus":null,"memory":null,"files":null,` +
-			`"images":null,"volume_default":null,"volume_max":null,"layer_default":null,"layer_max":null}`},
+			`"images":null,"volume_default":null,"volume_max":null,"layer_default":null,"layer_max":null,` +
+			`"cpu_default":null,"memory_default":null}`},
 	{routes: write + `image-allow-list`, fields: "patterns=localhost/*",
 		undo: `PUT /containers/api/image-allow-list {"patterns":[]}`},
 	{routes: `/data-mounts/.*.name`, fields: ":name={mount}"},

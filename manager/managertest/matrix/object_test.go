@@ -128,6 +128,11 @@ func init() {
 		"delegation": func(c *cell) string {
 			return c.assign(c.place.id, c.place.upstream, c.id("deputy"), state.Delegate)
 		},
+		"requester": func(c *cell) string {
+			id := c.User("user"+uuid.NewString()[:8], false).ID
+			c.Do(&state.AccessRequested{Project: c.place.id, User: id, At: time.Now().UTC()})
+			return id
+		},
 		"invite": func(c *cell) string {
 			i, _, err := c.Service.Projects.Invite(c.ctx, auth.Operator(), c.place.id,
 				projects.InviteInput{Email: title() + "@example.org", Role: state.Guest})

@@ -165,6 +165,30 @@ var memberOperations = []operation{
 		pages: []string{"GET /project/members/transfer/{project}",
 			"POST /project/members/transfer/{disposable} new_owner={heir}&old_owner_role=project contributor"},
 	},
+	{name: "see the access requests", right: auth.UpdateMembers, in: both,
+		call: func(c *cell, a auth.Actor) error {
+			_, err := c.Service.Projects.AccessRequests(a, c.place.id)
+			return err
+		},
+		rest: []string{"GET /project/api/access-requests/list/{project}"}},
+	{name: "approve an access request", right: auth.UpdateMembers, in: both,
+		call: func(c *cell, a auth.Actor) error {
+			_, err := c.Service.Projects.ApproveAccess(c.ctx, a, c.place.id, c.id("requester"), "")
+			return err
+		},
+		rest:  []string{"POST /project/api/access-requests/approve/{project}/{requester} {}"},
+		pages: []string{"POST /project/members/approve/{project} user={requester}"}},
+	{name: "approve a delegate", right: auth.UpdateDelegates, in: both,
+		call: func(c *cell, a auth.Actor) error {
+			_, err := c.Service.Projects.ApproveAccess(c.ctx, a, c.place.id, c.id("requester"), state.Delegate)
+			return err
+		}},
+	{name: "decline an access request", right: auth.UpdateMembers, in: both,
+		call: func(c *cell, a auth.Actor) error {
+			return c.Service.Projects.DeclineAccess(c.ctx, a, c.place.id, c.id("requester"))
+		},
+		rest:  []string{"POST /project/api/access-requests/decline/{project}/{requester}"},
+		pages: []string{"POST /project/members/decline/{project} user={requester}"}},
 	{name: "see the invites", right: auth.Invite, in: both,
 		call: func(c *cell, a auth.Actor) error { _, err := c.Service.Projects.Invites(a, c.place.id); return err },
 		rest: []string{"GET /project/api/invites/list/{project}"}},

@@ -42,6 +42,7 @@ var noRight = []string{
 	"GET /containers/api/apps", // shows what one may open, see there, too
 	"POST /containers/bulk",    // as by REST, and says in the answer what became of it
 	"GET /project/invites/accept/:secret", "POST /project/invites/accept/:secret", "POST /project/invites/new/:secret",
+	"POST /access/request", "GET /access/request", // for users without a role; see TestNoAccess_HidesWhatExists
 	"GET /link/:secret", "POST /link/:secret",
 	// as without the path; see TestAlias
 	"GET /apps/:name/*", "GET /link/:secret/*", "POST /link/:secret/*", "GET /v/:container/*", "POST /v/:container/*",

@@ -10,6 +10,8 @@ import (
 type Requester struct {
 	// Known is set for a valid session or share link, but never for a reviewer.
 	Known bool
+	// HasAccount is set for a session.
+	HasAccount bool
 	// SeesContainer is set if they may view the container's page.
 	SeesContainer bool
 	Language      string
@@ -45,5 +47,5 @@ func (s *Service) requester(hash []byte, container, address string) Requester {
 		return Requester{}
 	}
 	_, err = s.container(a.From(address), container, auth.ViewContainer)
-	return Requester{Known: true, SeesContainer: err == nil, Language: a.User.Language}
+	return Requester{Known: true, HasAccount: a.App == "", SeesContainer: err == nil, Language: a.User.Language}
 }

@@ -70,13 +70,14 @@ func (s *Service) each(a auth.Actor, f func(tx *state.Tx, n *state.Notice) error
 	}
 	return s.cfg.Store.View(func(tx *state.Tx) error {
 		all, err := tx.NoticesOf(a.User.ID)
-		may := make(map[string]bool) // by project
+		may := make(map[string]bool) // by project and permission
 		for i := range all {
 			n := &all[i]
-			if _, known := may[n.Project]; !known || n.Project == "" {
-				may[n.Project] = sees(tx, a, n)
+			key := n.Project + string(accessRights[n.Kind])
+			if _, known := may[key]; !known || n.Project == "" {
+				may[key] = sees(tx, a, n)
 			}
-			if err == nil && may[n.Project] {
+			if err == nil && may[key] {
 				err = f(tx, n)
 			}
 		}
@@ -87,6 +88,8 @@ func (s *Service) each(a auth.Actor, f func(tx *state.Tx, n *state.Notice) error
 // sees tells whether somebody may know what a notice tells of.
 func sees(tx *state.Tx, a auth.Actor, n *state.Notice) bool {
 	switch {
+	case accessRights[n.Kind] != "":
+		return a.Check(tx, n.Project, accessRights[n.Kind]) == nil
 	case n.Project != "":
 		return a.Check(tx, n.Project, auth.ViewLogs) == nil
 	case n.Kind == state.NoticeConcern || n.Kind == state.NoticeConcernOver:

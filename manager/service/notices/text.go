@@ -40,6 +40,9 @@ func viewOf(tx *state.Tx, n *state.Notice, address string) (View, error) {
 	}
 	v.title, v.text = words(n, project.Title)
 	v.Path, err = pageOf(tx, n)
+	if accessRights[n.Kind] != "" {
+		v.title, v.text, v.Path = accessWords(n, &project)
+	}
 	v.URL = address + v.Path
 	return v.In(locale.English), err
 }

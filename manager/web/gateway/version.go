@@ -2,6 +2,7 @@ package gateway
 
 import (
 	"kiosc/cluster/fault"
+	"kiosc/cluster/msg"
 	"kiosc/manager/auth"
 	"kiosc/manager/service/people"
 	"kiosc/manager/service/sharing"
@@ -24,6 +25,10 @@ func (g *Gateway) strangerDenial(who proxy.Credentials, container string, refusa
 		return &proxy.Denial{Kind: proxy.Gone, Message: gone.Text(), Page: versions.Path(container)}
 	case who.Token == "" && fault.CodeOf(refusal) == fault.NotFound && g.Services.Sharing.IsPublic(container):
 		return denial(people.ErrNotLoggedIn) // the way to the login leads to the version's landing page
+	case fault.CodeOf(refusal) == fault.NotFound && g.requester(who, container).HasAccount:
+		// Without access, the lobby has the form to request it.
+		lobby := proxy.Prefix + "lobby/" + container
+		return &proxy.Denial{Kind: proxy.NoAccess, Message: msg.OfError(refusal), Page: lobby}
 	}
 	return denial(refusal)
 }
