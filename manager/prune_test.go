@@ -57,13 +57,16 @@ func TestASweepTellsWhatItWaitsFor(t *testing.T) {
 	id := n.started(token)
 	var swept []client.CleanupResult
 	require.NoError(t, n.ask("POST /kioscadmin/api/containers/stop-all", nil, &swept))
-	require.Equal(t, []client.CleanupResult{{ID: id, Title: "app", Project: "Demo", State: "running", Done: true}},
+	require.Equal(t, []client.CleanupResult{{ID: id, Title: "app", Project: "Demo", State: "running",
+		AppStatus: "running", Done: true}},
 		swept)
 
 	n.api(token, http.MethodPost, "/containers/api/start/"+id, nil, &struct{}{})
 	n.running(token, id)
 	stop()
 	require.NoError(t, n.ask("POST /kioscadmin/api/containers/stop-all", nil, &swept))
+	require.Len(t, swept, 1)
+	swept[0].AppStatus = "" // it depends on whether the manager has noticed the disconnection
 	require.Equal(t, []client.CleanupResult{{ID: id, Title: "app", Project: "Demo", State: "running",
 		Detail: "The action is still in progress. Waiting for its Docker host. d1 is not connected."}}, swept)
 	require.NoError(t, n.ask("POST /kioscadmin/api/containers/remove-stopped", map[string]bool{"remove": true}, &swept))

@@ -124,9 +124,6 @@ func (ui *UI) dataMountPage(v *request) (p dataMountPage, err error) {
 		TakingAll:  msg.New("Revoke access to %s for all projects without an individual grant?", m.Name),
 		Removal:    msg.New("Remove the data mount %s? Its data is not deleted.", m.Name),
 	}
-	for i := range m.Containers {
-		m.Containers[i].State = stateWords(m.Containers[i].State)
-	}
 	given := make(map[string]bool) // projects by their ids and titles
 	for _, project := range m.Projects {
 		given[project.ID], given[project.FullTitle] = true, true

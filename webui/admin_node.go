@@ -12,6 +12,7 @@ import (
 	"kiosc/cluster/state"
 	"kiosc/manager/auth"
 	"kiosc/manager/service/apps"
+	"kiosc/manager/service/apps/appstatus"
 	"kiosc/manager/service/site"
 	"kiosc/manager/service/volumes"
 )
@@ -147,19 +148,13 @@ func capacityOf(n *site.NodeStatus) (list []shareView) {
 	return list
 }
 
-// placedState is the state of an instance in words. If its host is not ready, the stored state is out of date.
-func placedState(n *site.NodeStatus, c *site.PlacedContainer) (text msg.Text, color string) {
-	switch stored := state.State(c.State.String()); {
-	case c.Active && n.Health != string(state.Ready):
+// placedStatus returns the status of an instance. It is out of date if the host responds without a Docker Engine.
+func placedStatus(n *site.NodeStatus, c *site.PlacedContainer) (text msg.Text, color string) {
+	status := appstatus.Status(c.AppStatus.String())
+	if c.Active && n.Health != string(state.Ready) && status != appstatus.Unreachable {
 		return "unknown", "warning"
-	case c.Starting && stored == state.Running:
-		return "starting", "secondary"
-	case stored == state.Running:
-		return c.State, "success"
-	case stored == state.Failed:
-		return c.State, "danger"
 	}
-	return stateWords(c.State), "secondary"
+	return c.AppStatus, statusColor(status)
 }
 
 // hostInstances lists the active instances first.
@@ -172,7 +167,7 @@ func hostInstances(n *site.NodeStatus) []hostInstance {
 	})
 	for _, c := range placed {
 		row := hostInstance{PlacedContainer: c}
-		row.State, row.Color = placedState(n, &c)
+		row.AppStatus, row.Color = placedStatus(n, &c)
 		if c.ReservedCPUs > 0 {
 			row.CPUs = cpuNumber(c.ReservedCPUs)
 		}

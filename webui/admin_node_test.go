@@ -34,7 +34,7 @@ func (s *testSite) hostWithApp() *site.NodeStatus {
 		Active:        1,
 		Labels:        map[string]string{"gpu": "true"},
 		Placed: []site.PlacedContainer{
-			{ID: s.Running("Atlas"), Title: "Atlas", Project: "Mice", State: "running", Active: true},
+			{ID: s.Running("Atlas"), Title: "Atlas", Project: "Mice", AppStatus: "running", Active: true},
 		},
 	}}
 	return &s.cluster.hosts[0]

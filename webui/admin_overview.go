@@ -11,6 +11,7 @@ import (
 	"kiosc/cluster/msg"
 	"kiosc/cluster/state"
 	"kiosc/manager/service/apps"
+	"kiosc/manager/service/apps/appstatus"
 	"kiosc/manager/service/site"
 )
 
@@ -58,8 +59,8 @@ func (ui *UI) overview(v *request) error {
 	var containers []*apps.Entry
 	failures, err := ui.svc.Apps.Page(v.Actor, apps.WithAwakeVersions, func(all []*apps.Entry) []*apps.Entry {
 		containers = all
-		failed := slices.DeleteFunc(slices.Clone(all), func(e *apps.Entry) bool { return !e.Failed })
-		return failed[:min(len(failed), shownFailures)]
+		failed, updates := failuresOf(all)
+		return slices.Concat(failed[:min(len(failed), shownFailures)], updates[:min(len(updates), shownFailures)])
 	})
 	if err != nil {
 		return err
@@ -137,8 +138,21 @@ func (p *overviewPage) addNodes(status site.ClusterStatus) {
 		stat{"Memory reserved", msg.Bytes(reserved), msg.New("of %s", msg.Bytes(memory)), href})
 }
 
+// failuresOf returns the failed apps, and those that still serve after a failed update.
+func failuresOf(all []*apps.Entry) (failed, updates []*apps.Entry) {
+	for _, e := range all {
+		switch {
+		case e.AppStatus == appstatus.Failed:
+			failed = append(failed, e)
+		case e.UpdateFailed:
+			updates = append(updates, e)
+		}
+	}
+	return failed, updates
+}
+
 func failureText(c *apps.ContainerView) msg.Text {
-	if c.Status().State == state.Running {
+	if c.AppStatus != appstatus.Failed {
 		return msg.New("The deployment of %s / %s failed. %s", c.ProjectTitle, c.Spec().Title,
 			state.Summarize(c.Rollout.Reason))
 	}
@@ -147,24 +161,26 @@ func failureText(c *apps.ContainerView) msg.Text {
 
 // addApps counts the containers, and names the first failures.
 func (p *overviewPage) addApps(containers []*apps.Entry, failures []apps.ContainerView) {
-	running, failed := 0, 0
+	running := 0
 	for _, c := range containers {
-		if c.State == state.Running && !c.Unreachable {
+		if c.AppStatus == appstatus.Running {
 			running++
-		}
-		if c.Failed {
-			failed++
 		}
 	}
 	for i := range failures {
 		p.Concerns = append(p.Concerns, concern{failureText(&failures[i]), "/containers/detail/" + failures[i].ID})
 	}
-	const href = "/kioscadmin/overview/containers"
-	if more := failed - shownFailures; more > 0 {
+	const href = adminAppsPath
+	failed, updates := failuresOf(containers)
+	if more := len(failed) - shownFailures; more > 0 {
 		p.Concerns = append(p.Concerns, concern{msg.Plural(more, "%d more app failed.",
-			"%d more apps failed."), href + "?sort=state"})
+			"%d more apps failed."), href + "?state=failed"})
+	}
+	if more := len(updates) - shownFailures; more > 0 {
+		p.Concerns = append(p.Concerns, concern{msg.Plural(more, "%d more deployment failed.",
+			"%d more deployments failed."), href})
 	}
 	p.Stats = append(p.Stats,
 		stat{"Apps", msg.Verbatim(fmt.Sprint(running)), msg.New("of %d running", len(containers)), href},
-		stat{"Failed apps", msg.Verbatim(fmt.Sprint(failed)), "", href + "?sort=state"})
+		stat{"Failed apps", msg.Verbatim(fmt.Sprint(len(failed))), "", href + "?state=failed"})
 }

@@ -12,6 +12,7 @@ import (
 	"kiosc/cluster/msg"
 	"kiosc/cluster/state"
 	"kiosc/manager/auth"
+	"kiosc/manager/service/apps/appstatus"
 	"kiosc/manager/service/site"
 )
 
@@ -183,12 +184,12 @@ func (r resource) picture(n *site.NodeStatus) hostPicture {
 	})
 	for i := range placed {
 		c := &placed[i]
-		words, color := placedState(n, c)
+		words, color := placedStatus(n, c)
 		box := containerBox{
 			ID:     c.ID,
 			Title:  c.Title,
 			About:  msg.New("%s / %s, %s", c.Project, c.Title, words),
-			Moving: c.Active && color != "success" && words.String() != string(state.Paused),
+			Moving: c.Active && color != "success" && words != appstatus.Paused.Text(),
 		}
 		switch part := r.part(c); {
 		case !c.Active:

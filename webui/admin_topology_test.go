@@ -42,14 +42,14 @@ func TestTopologyShowsWhatIsReserved(t *testing.T) {
 			ID:            id,
 			Title:         "App <" + id + ">",
 			Project:       "Mice",
-			State:         "running",
+			AppStatus:     "running",
 			Active:        true,
 			ReservedCPUs:  cpus,
 			ReservedBytes: memory,
 		}
 	}
 	idle := placed("stopped", 0, 0)
-	idle.Active, idle.State = false, "exited"
+	idle.Active, idle.AppStatus = false, "stopped"
 	s.cluster.hosts = []site.NodeStatus{
 		{ID: "h10", Name: "host-10", Health: "down", Availability: "active", CPUs: 4, MemoryBytes: 16 * gib},
 		{ID: "h2", Name: "host-2", Health: "ready", Availability: "active", CPUs: 4, MemoryBytes: 16 * gib,

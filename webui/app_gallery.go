@@ -2,7 +2,7 @@ package webui
 
 import (
 	"io"
-	"slices"
+	"strings"
 
 	"github.com/gofiber/fiber/v2"
 
@@ -12,61 +12,21 @@ import (
 	"kiosc/manager/service/projects"
 )
 
-// galleryPath is the address of all apps that a visitor may open.
-const galleryPath = "/apps/"
+// galleryPath lists the apps of all the user's projects. appTablePath is the same list, but a table by default.
+const galleryPath, appTablePath = "/apps/", "/containerlist/"
 
 func (ui *UI) registerGallery(app *fiber.App) {
-	app.Get(galleryPath, ui.page(ui.gallery))
-	ui.registerFollowed(app, galleryPath, ui.openable)
+	for _, path := range []string{galleryPath, appTablePath} {
+		app.Get(path, ui.page(ui.gallery))
+		ui.registerFollowed(app, path, ui.allApps)
+	}
 	app.Post("/apps/favourite/:container", ui.page(ui.setFavourite))
 	app.Get("/apps/favourite/:container", ui.page(ui.buttonOn(galleryPath)))
 }
 
-// appTile is an app in the gallery.
-type appTile struct {
-	apps.Openable
-	Controls controls
-	State    liveState
-	// Details says that the visitor may see the page of the container.
-	Details bool
-	// InProject hides the project, whose own page this is.
-	InProject bool
-	Assets    *assets
-}
-
-// Face is how people recognise the app.
-func (t appTile) Face() face { return face{t.ID, t.Title, t.Picture} }
-
-// tiles are a page of the gallery.
-type tiles struct {
-	Tiles []appTile
-	Pager pager
-}
-
-func (t tiles) pieces() (from localized, rows, parts []piece) {
-	for _, tile := range t.Tiles {
-		if t.Pager.View == tableView {
-			rows = append(rows, piece{tile.ID, "approw", tile})
-		} else {
-			rows = append(rows, piece{tile.ID, "tile", tile})
-		}
-	}
-	return galleryTemplate, rows, []piece{{"pages", "pages", t.Pager}}
-}
-
-// moves tells whether an app is on its way, so that how far it is changes without the state.
-func (t tiles) moves() bool {
-	for i := range t.Tiles {
-		if t.Tiles[i].State.Ongoing {
-			return true
-		}
-	}
-	return false
-}
-
 type galleryPage struct {
 	frame
-	tiles
+	containerTable
 	Follow followed
 }
 
@@ -77,42 +37,67 @@ func (p galleryPage) Render(w io.Writer) error { return galleryTemplate.Execute(
 
 func (ui *UI) gallery(v *request) error {
 	ui.recallView(v)
-	list, follow, err := shown[tiles](v, ui.openable)
+	list, follow, err := shown[containerTable](v, ui.allApps)
 	if err != nil {
 		return err
 	}
 	return render(v.Ctx, fiber.StatusOK, galleryPage{ui.frame(v, "Apps"), list, follow})
 }
 
-// openable lists the apps that an actor may open.
-func (ui *UI) openable(v *request) (lister, error) {
-	q := queryOf(v)
+// allApps lists the apps of all projects that an actor may see.
+func (ui *UI) allApps(v *request) (lister, error) {
+	q, address, view := queryOf(v), galleryPath, tilesView
+	if strings.HasSuffix(v.Route().Path, appTablePath) {
+		address, view = appTablePath, tableView
+	}
 	return func(a auth.Actor) (liveContent, error) {
-		all, err := ui.svc.Apps.Openable(a)
-		if err != nil {
-			return nil, err
-		}
-		return ui.tilesOf(a, all, galleryPath, q)
+		return ui.appList(a, appListing{address: address, query: q, view: view})
 	}, nil
 }
 
-// tilesOf returns the page of apps that a query selects.
-func (ui *UI) tilesOf(a auth.Actor, all []apps.Openable, address string, q listQuery) (t tiles, err error) {
-	all = slices.DeleteFunc(all, func(o apps.Openable) bool { return q.excludes(&o.Status) })
-	all, t.Pager = pageOf(q, address, all, func(o apps.Openable) []string {
-		return []string{o.Title, o.Description, o.ProjectTitle}
-	})
-	for _, app := range all {
-		view, err := ui.svc.Apps.Visited(a, app.ID)
-		if fault.CodeOf(err) == fault.NotFound {
-			continue // deleted since
+// appListing describes a list of apps that can be shown as tiles or as a table.
+type appListing struct {
+	project string // empty for all
+	address string
+	query   listQuery
+	view    string // unless the query has one
+	limit   int    // 0 for a whole page
+}
+
+func (ui *UI) appList(a auth.Actor, l appListing) (containerTable, error) {
+	favourites := make(map[string]bool)
+	t, err := ui.tableOf(func(pick apps.Pick) ([]apps.ContainerView, error) {
+		limited := func(all []*apps.Entry) []*apps.Entry {
+			page := pick(all)
+			if l.limit > 0 {
+				page = page[:min(len(page), l.limit)]
+			}
+			for _, e := range page {
+				favourites[e.ID] = e.Favourite
+			}
+			return page
 		}
-		if err != nil {
+		if l.project == "" {
+			return ui.svc.Apps.Page(a, apps.FavouritesFirst, limited)
+		}
+		return ui.svc.Apps.PageIn(a, l.project, apps.FavouritesFirst, limited)
+	}, l.address, l.query, l.project != "")
+	if err != nil {
+		return t, err
+	}
+	t.Tiles, t.switchable = l.query.showsTiles(l.view), true
+	for i := range t.Rows {
+		row := &t.Rows[i]
+		row.Starrable, row.Favourite = row.Controls.CanOpen, favourites[row.ID]
+		if !row.pooled || !row.Controls.CanOpen || !row.Controls.Running {
+			continue
+		}
+		// The status is the app's, but the link skips the loading page only if the user's own instance is ready.
+		own, err := ui.svc.Apps.Visited(a, row.ID)
+		if err != nil && fault.CodeOf(err) != fault.NotFound { // deleted since
 			return t, err
 		}
-		view.ID = app.ID // a per-user instance is opened through its container
-		t.Tiles = append(t.Tiles, appTile{app, controlsOf(view, ""), ui.liveState(view),
-			view.Rights[auth.ViewContainer], address != galleryPath, ui.assets})
+		row.Controls.Running = err == nil && controlsOf(own, "").Running
 	}
 	return t, nil
 }

@@ -59,7 +59,7 @@ func TestTheGalleryTellsHowEachAppIs(t *testing.T) {
 	require.Contains(t, tiles[own], `href="/containers/proxy/`+own+`/app/"`, "an own instance has its app's address")
 	require.Contains(t, tiles[begun], "starting 50 %")
 	_, tiles = tilesOn(s.get("owner", "/apps/").body)
-	require.Contains(t, tiles[own], "not started", "the instance is somebody else's")
+	require.Contains(t, tiles[own], `href="/containers/proxy/lobby/`+own+`"`, "the instance is somebody else's")
 }
 
 func TestWhoOnlyOpensAppsComesToTheGallery(t *testing.T) {

@@ -29,7 +29,8 @@ type projectContainers struct {
 }
 
 func (c projectContainers) pieces() (from localized, rows, parts []piece) {
-	return containersTemplate, c.rowPieces(), []piece{{"pages", "pages", c.Pager}, {"quota", "quota", c.Quota}}
+	from, rows, parts = c.containerTable.pieces()
+	return from, rows, append(parts, piece{"quota", "quota", c.Quota})
 }
 
 type containersPage struct {
@@ -90,6 +91,7 @@ func (ui *UI) containers(v *request) error {
 	if about.Type == state.TypeCategory {
 		return v.Redirect("/project/" + about.ID)
 	}
+	ui.recallView(v)
 	list, follow, err := shown[projectContainers](v, ui.containersOf)
 	if err != nil {
 		return err
@@ -113,9 +115,8 @@ func (ui *UI) containersOf(v *request) (lister, error) {
 	project, err := id(v.Ctx, "project")
 	q := queryOf(v)
 	return func(a auth.Actor) (liveContent, error) {
-		table, err := ui.tableOf(func(pick apps.Pick) ([]apps.ContainerView, error) {
-			return ui.svc.Apps.PageIn(a, project, pick)
-		}, "/containers/"+project, q, true)
+		table, err := ui.appList(a, appListing{project: project, address: "/containers/" + project, query: q,
+			view: tableView})
 		if err != nil {
 			return nil, err
 		}

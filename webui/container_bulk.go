@@ -16,7 +16,7 @@ import (
 
 func (ui *UI) registerBulk(app *fiber.App) {
 	app.Post("/containers/bulk", ui.page(ui.bulk))
-	app.Get("/containers/bulk", ui.page(ui.buttonOn("/containerlist/")))
+	app.Get("/containers/bulk", ui.page(ui.buttonOn(appTablePath)))
 }
 
 // bulkButtons are the actions on a selection, in the order in which pages show them.

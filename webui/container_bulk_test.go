@@ -111,7 +111,7 @@ func TestAnAppThatDoesntAnswer(t *testing.T) {
 	})
 	for _, page := range []string{"/containers/detail/" + c, "/containers/" + s.Project} {
 		body := s.get("guest", page).body
-		require.Contains(t, body, "running (not answering)")
+		require.Contains(t, body, ">not answering<")
 		require.Contains(t, body, `href="/containers/proxy/lobby/`+c+`"`, "the lobby waits for it")
 	}
 	lobby := s.get("guest", "/containers/proxy/lobby/"+c)

@@ -10,6 +10,7 @@ import (
 	"kiosc/manager/auth"
 	"kiosc/manager/locale"
 	"kiosc/manager/service/apps"
+	"kiosc/manager/service/apps/appstatus"
 )
 
 // problem is a failure as cause and remedy.
@@ -94,8 +95,7 @@ func hasFailed(view apps.ContainerView) bool {
 	if view.Rollout.Outcome == state.OutcomeFailed && view.Rollout.Reason != "" { // even if other instances run
 		return true
 	}
-	return !view.Status().Pending() && (view.Status().State == state.Failed ||
-		view.Status().State == state.Exited && view.Status().Differs())
+	return !view.Status().Pending() && (view.AppStatus == appstatus.Failed || view.Status().State == state.Failed)
 }
 
 // editedSinceFailure reports whether a failed app would now start with other settings. An active app needs no such
@@ -137,7 +137,7 @@ func (ui *UI) problemOf(a auth.Actor, view apps.ContainerView) (p *problem, err 
 	}
 	switch {
 	case p.Cause != "":
-	case view.Status().State == state.Running:
+	case view.Status().State == state.Running && view.AppStatus != appstatus.Failed:
 		p.Cause = "Deployment failed"
 	case view.Status().State == state.Exited:
 		p.Cause = "The app exited"
@@ -200,6 +200,8 @@ type detailState struct {
 	Primary state.Action `json:"primary"`
 	// Redeploy changes the main action after a failed deployment.
 	Redeploy redeploy `json:"redeploy,omitempty"`
+	// Instances is the number of running instances of a pool, in words.
+	Instances string `json:"instances,omitempty"`
 	// Blocked is the HTML of the blocked destinations.
 	Blocked string `json:"blocked,omitempty"`
 	// Operations is the HTML of the active operations.
@@ -218,6 +220,9 @@ func (ui *UI) detailState(l locale.Language, a auth.Actor, view apps.ContainerVi
 	if loading {
 		err = detailTemplate.part(&html, l, "problem", loadingProblem(view, all))
 	} else {
+		if !view.Page().ShowsDocker {
+			s.Instances = l.Text(view.Location())
+		}
 		all.Build = ui.buildWarnings(a, view)
 		err = detailTemplate.part(&html, l, "alerts", all)
 	}

@@ -1,6 +1,7 @@
 package webui
 
 import (
+	"cmp"
 	"io"
 	"slices"
 	"strings"
@@ -13,11 +14,11 @@ import (
 	"kiosc/manager/service/apps"
 )
 
+const adminAppsPath = "/kioscadmin/overview/containers"
+
 func (ui *UI) registerList(app *fiber.App) {
-	app.Get("/containerlist/", ui.page(ui.containerList))
-	ui.registerFollowed(app, "/containerlist/", ui.allContainers)
-	app.Get("/kioscadmin/overview/containers", ui.page(ui.adminContainers))
-	ui.registerFollowed(app, "/kioscadmin/overview/containers", ui.allContainers)
+	app.Get(adminAppsPath, ui.page(ui.adminContainers))
+	ui.registerFollowed(app, adminAppsPath, ui.allContainers)
 }
 
 // column is a column of a list that can be sorted by it.
@@ -47,7 +48,12 @@ type containerRow struct {
 	Revision uint64
 	// Selectable says that rows can be selected.
 	Selectable bool
-	Assets     *assets
+	// Starrable says that the app can be made a favourite.
+	Starrable, Favourite bool
+	Face                 face
+	Assets               *assets
+
+	pooled bool
 }
 
 // containerTable is a list of containers.
@@ -56,6 +62,10 @@ type containerTable struct {
 	Rows    []containerRow
 	Bulk    []control
 	Pager   pager
+	// Tiles shows the rows as tiles.
+	Tiles bool
+
+	switchable bool
 }
 
 func (t containerTable) rowPieces() (rows []piece) {
@@ -66,18 +76,19 @@ func (t containerTable) rowPieces() (rows []piece) {
 }
 
 func (t containerTable) pieces() (from localized, rows, parts []piece) {
-	return containerListTemplate, t.rowPieces(), []piece{{"pages", "pages", t.Pager}}
+	parts = []piece{{"pages", "pages", t.Pager}}
+	if !t.Tiles {
+		return galleryTemplate, t.rowPieces(), parts
+	}
+	for _, row := range t.Rows {
+		rows = append(rows, piece{row.ID, "tile", row})
+	}
+	return galleryTemplate, rows, parts
 }
 
 // moves reports whether a row shows the progress of an action, which is not in the state.
 func (t containerTable) moves() bool {
 	return slices.ContainsFunc(t.Rows, func(row containerRow) bool { return row.State.Ongoing })
-}
-
-type containerListPage struct {
-	frame
-	containerTable
-	Follow followed
 }
 
 type adminContainersPage struct {
@@ -86,13 +97,7 @@ type adminContainersPage struct {
 	Follow followed
 }
 
-var (
-	containerListTemplate   = parse("containerlist.html")
-	adminContainersTemplate = parse("admin_containers.html", "admin.html")
-)
-
-// Render writes the page.
-func (p containerListPage) Render(w io.Writer) error { return containerListTemplate.Execute(w, p) }
+var adminContainersTemplate = parse("admin_containers.html", "admin.html")
 
 // Render writes the page.
 func (p adminContainersPage) Render(w io.Writer) error { return adminContainersTemplate.Execute(w, p) }
@@ -114,10 +119,7 @@ var orders = []struct {
 	{"node", "Host", true, func(a, b *apps.Entry) int { return human.Compare(a.NodeName, b.NodeName) }},
 	{"created", "Created", true, func(a, b *apps.Entry) int { return a.CreatedAt.Compare(b.CreatedAt) }},
 	{"modified", "Modified", true, func(a, b *apps.Entry) int { return a.ModifiedAt.Compare(b.ModifiedAt) }},
-	{"state", "State", false, func(a, b *apps.Entry) int {
-		text := func(e *apps.Entry) string { return conditionText(e.Shown(), e.Starting, e.Asleep).String() }
-		return human.Compare(text(a), text(b))
-	}},
+	{"state", "Status", false, func(a, b *apps.Entry) int { return cmp.Compare(a.AppStatus, b.AppStatus) }},
 }
 
 // viewSource returns the views of the entries that pick selects.
@@ -143,7 +145,7 @@ func fromViews(all []apps.ContainerView) viewSource {
 func (ui *UI) tableOf(from viewSource, address string, q listQuery, ofOneProject bool) (t containerTable, err error) {
 	by, backwards := strings.CutPrefix(q.sort, "-")
 	views, err := from(func(entries []*apps.Entry) []*apps.Entry {
-		entries = slices.DeleteFunc(entries, func(e *apps.Entry) bool { return q.excludes(&e.Status) })
+		entries, statuses := q.withStatus(entries)
 		for _, o := range orders {
 			if o.name == by {
 				slices.SortStableFunc(entries, func(a, b *apps.Entry) int {
@@ -155,6 +157,7 @@ func (ui *UI) tableOf(from viewSource, address string, q listQuery, ofOneProject
 			}
 		}
 		entries, t.Pager = pageOf(q, address, entries, textsOf)
+		t.Pager.statuses = statuses
 		return entries
 	})
 	t.Bulk = bulkFor(views)
@@ -193,7 +196,9 @@ func (ui *UI) containerRow(view apps.ContainerView, list *pager) containerRow {
 		Modified:     ui.date(view.Container.ModifiedAt),
 		State:        ui.liveState(view),
 		Controls:     controlsOf(view, ""),
+		Face:         face{view.Container.ID, view.Spec().Title, view.Container.Picture},
 		Assets:       ui.assets,
+		pooled:       !view.Page().ShowsDocker,
 	}
 	if view.Page().Parent != "" {
 		row.Revision = view.Revision
@@ -204,21 +209,16 @@ func (ui *UI) containerRow(view apps.ContainerView, list *pager) containerRow {
 	return row
 }
 
-// allContainers lists the containers of all projects that an actor may see.
+// allContainers lists the apps and the awake published versions of the site, for administrators.
 func (ui *UI) allContainers(v *request) (lister, error) {
-	q, address := queryOf(v), strings.Clone(strings.TrimPrefix(v.Path(), followPrefix))
-	admin := address != "/containerlist/"
+	q := queryOf(v)
 	return func(a auth.Actor) (liveContent, error) {
-		if admin && !a.Administers() {
+		if !a.Administers() {
 			return nil, auth.ErrNotAdmin
 		}
-		which := apps.WithoutVersions
-		if admin {
-			which = apps.WithAwakeVersions
-		}
 		return ui.tableOf(func(pick apps.Pick) ([]apps.ContainerView, error) {
-			return ui.svc.Apps.Page(a, which, pick)
-		}, address, q, false)
+			return ui.svc.Apps.Page(a, apps.WithAwakeVersions, pick)
+		}, adminAppsPath, q, false)
 	}, nil
 }
 
@@ -234,14 +234,6 @@ func shown[T liveContent](v *request, list func(v *request) (lister, error)) (c 
 	}
 	f, err = followedBy(v, made)
 	return made.(T), f, err
-}
-
-func (ui *UI) containerList(v *request) error {
-	table, follow, err := shown[containerTable](v, ui.allContainers)
-	if err != nil {
-		return err
-	}
-	return render(v.Ctx, fiber.StatusOK, containerListPage{ui.frame(v, "Containers"), table, follow})
 }
 
 func (ui *UI) adminContainers(v *request) error {

@@ -137,7 +137,7 @@ func (ui *UI) aboutRows(view apps.ContainerView) []detailRow {
 		rows = append(rows, detailRow{Label: "Host", Key: "node", Value: view.Location()})
 	} else {
 		rows = append(rows, detailRow{Label: "Instances", Value: view.Scaling()},
-			detailRow{Label: "Running", Value: view.Location()})
+			detailRow{Label: "Running", Key: "instances", Value: view.Location()})
 	}
 	if view.Revision != 0 && view.Rights[auth.ViewLogs] {
 		rows = append(rows, detailRow{Label: "Revision", Value: msg.Verbatim(strconv.FormatUint(view.Revision, 10)),

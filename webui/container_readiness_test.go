@@ -80,8 +80,12 @@ func TestPages_FailedRollout(t *testing.T) {
 		}
 		require.Regexp(t, `alert-danger problem">\n<h2>The app crashed</h2>\n.*exit code 3`,
 			s.get("owner", "/containers/detail/"+id).body)
-		require.Contains(t, s.get("owner", "/containers/"+s.Project).body, "Deployment failed")
-		require.Contains(t, s.get("root", "/kioscadmin/overview").body, "The deployment of Mice / App failed.")
+		list, concern := "Deployment failed", "The deployment of Mice / App failed."
+		if c, _ := s.Read(id); c.Spec().OnDemand() { // the update has replaced the only instance
+			list, concern = ">failed<", ">Mice / App failed."
+		}
+		require.Contains(t, s.get("owner", "/containers/"+s.Project).body, list)
+		require.Contains(t, s.get("root", "/kioscadmin/overview").body, concern)
 		require.NotContains(t, s.get("guest", "/containers/detail/"+id).body, "exit code 3")
 	})
 }

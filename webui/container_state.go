@@ -1,6 +1,7 @@
 package webui
 
 import (
+	"cmp"
 	"net/url"
 	"strconv"
 	"strings"
@@ -13,6 +14,7 @@ import (
 	"kiosc/manager/auth"
 	"kiosc/manager/locale"
 	"kiosc/manager/service/apps"
+	"kiosc/manager/service/apps/appstatus"
 )
 
 // liveState is what changes of a container while people look at it. Its JSON is what the pages' scripts, and those
@@ -58,45 +60,25 @@ type dynamicDetails struct {
 	Logs string `json:"logs"`
 }
 
-// stateText is the state in the words of pages.
-func stateText(view apps.ContainerView) msg.Text {
-	return conditionText(view.Shown(), view.Rollout.Starting, view.Asleep())
+// appStatusColors are Bootstrap's colors for statuses.
+var appStatusColors = map[appstatus.Status]string{
+	appstatus.NotStarted:   "primary",
+	appstatus.Running:      "success",
+	appstatus.Suspended:    "success",
+	appstatus.OnDemand:     "success",
+	appstatus.Stopped:      "secondary",
+	appstatus.NotAnswering: "warning",
+	appstatus.Unreachable:  "warning",
+	appstatus.Failed:       "danger",
 }
 
-func conditionText(shown msg.Text, starting, asleep bool) msg.Text {
-	switch {
-	case starting:
-		return "starting"
-	case asleep:
-		return "asleep"
-	}
-	return stateWords(shown)
-}
-
-func stateWords(shown msg.Text) msg.Text {
-	switch shown.String() {
-	case string(state.Initial):
-		return "not started"
-	case string(state.Exited):
-		return "stopped"
-	default:
-		return shown
-	}
-}
-
-// stateColors are the colours of states; all others are dark.
-var stateColors = map[state.State]string{
-	state.Initial: "primary",
-	state.Running: "success",
-	state.Failed:  "danger",
-	state.Exited:  "secondary",
-}
+func statusColor(s appstatus.Status) string { return cmp.Or(appStatusColors[s], "dark") }
 
 func (ui *UI) liveState(view apps.ContainerView) liveState {
 	l := liveState{
 		State:       view.Status().State,
-		Shown:       stateText(view),
-		Color:       "dark",
+		Shown:       view.AppStatus.Text(),
+		Color:       statusColor(view.AppStatus),
 		ContainerID: view.Instance.DockerID,
 		ContainerIP: view.Instance.IP,
 		Reason:      msg.Stored(view.Status().Reason, view.Status().ReasonMsg),
@@ -106,7 +88,8 @@ func (ui *UI) liveState(view apps.ContainerView) liveState {
 		Allowed:     []state.Action{},
 	}
 	l.Ongoing = view.Status().Pending() || view.Status().State == state.Pulling ||
-		view.Status().State == state.Restarting || view.Status().State == state.Deleting || l.Starting
+		view.Status().State == state.Restarting && view.AppStatus != appstatus.Failed ||
+		view.Status().State == state.Deleting || l.Starting
 	if l.Starting {
 		l.Step = "Waiting for the app to respond"
 	}
@@ -116,12 +99,6 @@ func (ui *UI) liveState(view apps.ContainerView) liveState {
 			l.Step = msg.Plural(view.Ahead, "%d user is ahead of you in the queue.",
 				"%d users are ahead of you in the queue.")
 		}
-	}
-	if color := stateColors[view.Status().State]; color != "" && !l.Ongoing {
-		l.Color = color
-	}
-	if l.Shown == "asleep" {
-		l.Color = stateColors[state.Exited]
 	}
 	l.ImageID, l.Node = view.Instance.ImageID, view.NodeName
 	if view.Instance.HostPort != 0 {
@@ -140,9 +117,6 @@ func (ui *UI) liveState(view apps.ContainerView) liveState {
 	}
 	if text := stateWarning(view); text != "" {
 		l.Bell = &text
-	}
-	if view.Status().State == state.Running && (view.Status().Silent || view.Unreachable) && !l.Ongoing {
-		l.Color = "warning"
 	}
 	if !view.LastDockerLog.IsZero() {
 		text := view.LastDockerLog.In(ui.opts.Zone).Format("2006-01-02 15:04")
@@ -167,6 +141,7 @@ func stateWarning(view apps.ContainerView) (label msg.Text) {
 		label = msg.New("Should be %s", msg.Enum(view.Status().Expected()))
 	case view.Rollout.Port != nil:
 		label, _ = view.Rollout.Port.Diagnosis()
+	case view.AppStatus == appstatus.Failed: // the status says it
 	case view.Status().State == state.Running && view.Rollout.Deployment && view.Rights[auth.ViewLogs]:
 		label = "Deployment failed"
 	case view.Status().State == state.Running && view.Rollout.Outcome == state.OutcomeFailed &&

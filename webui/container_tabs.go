@@ -107,7 +107,7 @@ func (ui *UI) appFrame(v *request, view apps.ContainerView, path string) (f appF
 		f.Trail = append(f.Trail, crumb{msg.Verbatim(view.Spec().Title), detailPath + f.App},
 			crumb{"Instances", instancesPath + f.App})
 	}
-	title := f.Name + " (" + language.Text(stateText(view)) + ")"
+	title := f.Name + " (" + language.Text(view.AppStatus.Text()) + ")"
 	f.Tabs = appTabs(f.Page, view.ID, path)
 	for _, tab := range f.Tabs {
 		if tab.Here && path != detailPath {

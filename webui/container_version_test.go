@@ -72,7 +72,7 @@ func TestVersionPages_PublishShowAndWithdraw(t *testing.T) {
 
 	s.Do(&state.VersionCheckEnded{Container: v1, Result: state.CheckFailed, Reason: "Out of memory", At: time.Now()})
 	tab, guest := s.get("owner", "/containers/versions/"+app).body, s.get("guest", "/containers/versions/"+app).body
-	for _, text := range []string{versions.Path(v1), "by contributor", "asleep", "Did not respond"} {
+	for _, text := range []string{versions.Path(v1), "by contributor", ">stopped<", "Did not respond"} {
 		require.Contains(t, tab, text)
 		require.Contains(t, guest, text)
 	}

@@ -61,6 +61,7 @@ func eachLanguage(parse func(locale.Language) *template.Template) localized {
 // msg.Text, and msg builds one.
 var common = eachLanguage(func(l locale.Language) *template.Template {
 	return read(template.New("").Funcs(template.FuncMap{
+		"capital":  capital,
 		"icon":     icon,
 		"part":     part,
 		"language": func() locale.Language { return l },

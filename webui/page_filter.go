@@ -2,34 +2,48 @@ package webui
 
 import (
 	"cmp"
+	"slices"
+	"unicode"
+	"unicode/utf8"
 
 	"kiosc/cluster/msg"
-	"kiosc/cluster/state"
-	"kiosc/manager/service/projects"
+	"kiosc/manager/service/apps"
+	"kiosc/manager/service/apps/appstatus"
 )
 
-var stateFilters = []struct {
-	group projects.StateGroup
-	label msg.Text
-}{
-	{"", "All"},
-	{projects.GroupRunning, "Running"},
-	{projects.GroupStopped, "Stopped"},
-	{projects.GroupFailed, "Failed"},
+// usualStatuses always have a filter. The others have one only while an app in the list has them.
+var usualStatuses = []appstatus.Status{appstatus.Running, appstatus.Stopped, appstatus.Failed}
+
+// withStatus returns the entries that the status filter selects, and the statuses that the filter offers.
+func (q listQuery) withStatus(all []*apps.Entry) (kept []*apps.Entry, offered []appstatus.Status) {
+	present := map[appstatus.Status]bool{q.state: true}
+	for _, e := range all {
+		present[e.AppStatus] = true
+	}
+	offered = slices.DeleteFunc(slices.Clone(appstatus.All), func(s appstatus.Status) bool {
+		return !present[s] && !slices.Contains(usualStatuses, s)
+	})
+	return slices.DeleteFunc(all, func(e *apps.Entry) bool { return q.state != "" && e.AppStatus != q.state }), offered
 }
 
-func (q listQuery) excludes(s *state.Status) bool {
-	return q.state != "" && q.state != string(projects.GroupOf(s))
-}
-
-// States returns the links of the state filter.
+// States returns the links of the status filter.
 func (p pager) States() (links []navLink) {
 	current := p.State
-	for _, filter := range stateFilters {
-		p.State = string(filter.group)
-		links = append(links, navLink{Label: filter.label, Href: p.address(p.Sort, 1), Here: p.State == current})
+	add := func(label msg.Text, status appstatus.Status) {
+		p.State = string(status)
+		links = append(links, navLink{Label: label, Href: p.address(p.Sort, 1), Here: p.State == current})
+	}
+	add("All", "")
+	for _, status := range p.statuses {
+		add(status.Text(), status)
 	}
 	return links
+}
+
+// capital turns a translated status into a label.
+func capital(text string) string {
+	first, size := utf8.DecodeRuneInString(text)
+	return string(unicode.ToUpper(first)) + text[size:]
 }
 
 // Filtered reports whether the list may have more entries than those that match.
@@ -44,25 +58,32 @@ const (
 	viewSeconds          = 365 * 24 * 60 * 60
 )
 
-// Views returns the links that switch between tiles and a table.
-func (p pager) Views() []navLink {
-	current := cmp.Or(p.View, tilesView)
+// Views returns the links that switch between tiles and a table, or none if the list has only one view.
+func (t containerTable) Views() []navLink {
+	if !t.switchable {
+		return nil
+	}
+	p := t.Pager
 	link := func(label msg.Text, view, icon string) navLink {
 		p.View = view
-		return navLink{label, p.address(p.Sort, 1), icon, view == current}
+		return navLink{label, p.address(p.Sort, 1), icon, t.Tiles == (view == tilesView)}
 	}
 	return []navLink{link("Tiles", tilesView, "grid"), link("Table", tableView, "list-ul")}
 }
 
+// showsTiles reports whether the query asks for tiles, given the list's default view.
+func (q listQuery) showsTiles(fallback string) bool { return cmp.Or(q.view, fallback) == tilesView }
+
 // recallView remembers the chosen view, or adds the remembered one to the query. Live updates use the same query, so
 // they fit their page even if another tab switches the view.
 func (ui *UI) recallView(v *request) {
-	switch view := v.Query("view"); {
-	case view == tilesView || view == tableView:
+	if view := v.Query("view"); isView(view) {
 		ui.setCookie(v.Ctx, viewCookie, view, viewSeconds)
-	case ui.cookie(v.Ctx, viewCookie) == tableView:
+	} else if view := ui.cookie(v.Ctx, viewCookie); isView(view) {
 		uri := v.Request().URI()
-		uri.QueryArgs().Set("view", tableView)
+		uri.QueryArgs().Set("view", view)
 		v.Request().Header.SetRequestURIBytes(uri.RequestURI())
 	}
 }
+
+func isView(name string) bool { return name == tilesView || name == tableView }

@@ -1,16 +1,14 @@
 package webui_test
 
 import (
+	"net/http"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/stretchr/testify/require"
 
 	"kiosc/cluster/state"
 	"kiosc/manager/auth"
-	"kiosc/manager/managertest"
-	"kiosc/manager/service/projects"
 )
 
 func TestLists_FilterByState(t *testing.T) {
@@ -20,7 +18,7 @@ func TestLists_FilterByState(t *testing.T) {
 	require.NoError(t, err)
 	s.Report(ids["stopped"], state.Exited)
 	s.Report(ids["failed"], state.Failed)
-	for _, page := range []string{"/apps/", "/project/" + s.Project, "/containers/" + s.Project, "/containerlist/"} {
+	for _, page := range []string{"/apps/", "/containers/" + s.Project, "/containerlist/"} {
 		for filter, id := range ids {
 			body := s.get("owner", page+"?state="+filter).body
 			require.Equal(t, 1, strings.Count(body, "data-row="), page+filter)
@@ -29,20 +27,6 @@ func TestLists_FilterByState(t *testing.T) {
 		require.Equal(t, 3, strings.Count(s.get("owner", page+"?state=unknown").body, "data-row="), page)
 		require.Contains(t, s.get("owner", page+"?state=failed&find=One").body, "Clear filter", page)
 	}
-}
-
-func TestLists_CountACrashAsFailed(t *testing.T) {
-	s := newSite(t)
-	id := s.Running("App")
-	s.Do(&state.ContainerReported{Container: id, Node: managertest.Host, DockerID: managertest.DockerID,
-		State: state.Exited, ExitCode: 1, Time: time.Now().UTC()})
-	for _, page := range []string{"/apps/", "/containers/" + s.Project} {
-		require.Contains(t, s.get("owner", page+"?state=failed").body, `data-row="`+id, page)
-		require.NotContains(t, s.get("owner", page+"?state=stopped").body, `data-row="`+id, page)
-	}
-	project, err := s.Service.Projects.Get(auth.Operator(), s.Project)
-	require.NoError(t, err)
-	require.Equal(t, projects.Counts{Failed: 1}, project.Counts)
 }
 
 func TestGallery_RemembersTheView(t *testing.T) {
@@ -54,8 +38,37 @@ func TestGallery_RemembersTheView(t *testing.T) {
 	cookie, _, _ := strings.Cut(chosen.header.Get("Set-Cookie"), ";")
 	cookie += "; kiosc_session=" + s.Sessions["guest"]
 
-	again := s.get("guest", "/project/"+s.Project, "Cookie", cookie).body
+	again := s.get("guest", "/apps/", "Cookie", cookie).body
 	require.Contains(t, again, "<table")
-	require.Contains(t, again, `data-follow="/follow/project/`+s.Project+`?view=table"`, "live updates send rows too")
+	require.Contains(t, again, `data-follow="/follow/apps/?view=table"`, "live updates send rows too")
 	require.Contains(t, s.get("guest", "/apps/?view=tiles", "Cookie", cookie).body, `class="tile"`)
+
+	cookie = strings.Replace(cookie, "=table", "=tiles", 1)
+	require.Contains(t, s.get("guest", "/containers/"+s.Project, "Cookie", cookie).body, `class="tile"`)
+}
+
+func TestAppList_HasTheSameAppsInBothViews(t *testing.T) {
+	s := newSite(t)
+	ids := s.Containers(14)
+	favourite := ids[13]
+	s.post("owner", "/apps/favourite/"+favourite, "favourite", "true")
+	for _, list := range []string{"/apps/", "/containerlist/", "/containers/" + s.Project} {
+		tiles, table := s.get("owner", list+"?view=tiles").body, s.get("owner", list+"?view=table").body
+		order, _ := tilesOn(tiles)
+		require.Len(t, order, 14, list)
+		require.Equal(t, favourite, order[0], list)
+		require.Equal(t, order, rows(table), list)
+		require.Contains(t, tiles, `href="`+list+`?view=table"`)
+		require.Contains(t, tiles, `name="view" value="tiles"`, "the text filter keeps the view")
+		require.Contains(t, table, `action="/containers/bulk"`, list)
+		require.Equal(t, 1, strings.Count(table, `name="favourite" value="false"`), list)
+	}
+
+	overview := s.get("owner", "/project/"+s.Project).body
+	first, _ := tilesOn(overview)
+	require.Len(t, first, 12)
+	require.Contains(t, overview, `href="/containers/`+s.Project+`">View all apps`)
+	moved := s.get("owner", "/project/"+s.Project+"?state=failed&view=table")
+	require.Equal(t, http.StatusFound, moved.status)
+	require.Equal(t, "/containers/"+s.Project+"?state=failed&view=table", moved.header.Get("Location"))
 }

@@ -31,10 +31,9 @@ var navPlaces = []struct {
 	audience audience
 	pages    []string
 }{
-	{"Apps", galleryPath, everyone, nil},
+	{"Apps", galleryPath, everyone, []string{appTablePath}},
 	{"Projects", projectsPath, everyone, []string{"/project/", "/containers/", "/containertemplates/project", "/files/",
 		"/timeline/", projectVolumesPath}},
-	{"Containers", "/containerlist/", contributors, []string{"/containerlist/"}},
 	{"Templates", "/containertemplates/site", contributors, []string{"/containertemplates/site"}},
 	{"Administration", overviewPath, administrators, []string{"/kioscadmin/", "/timeline/site"}},
 }

@@ -22,7 +22,7 @@ func TestTheBarSaysWhereOneIs(t *testing.T) {
 		"/timeline/site":                            "Administration",
 		"/kioscadmin/overview/quotas":               "Administration",
 		"/containertemplates/site":                  "Templates",
-		"/containerlist/?sort=title":                "Containers",
+		"/containerlist/?sort=title":                "Apps",
 		"/tokens/create":                            "",
 		"/account/":                                 "",
 		"/project/00000000-0000-0000-0000-00000000": "", // there is no such page

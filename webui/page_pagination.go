@@ -9,6 +9,7 @@ import (
 
 	"kiosc/cluster/msg"
 	"kiosc/manager/service/apps"
+	"kiosc/manager/service/apps/appstatus"
 )
 
 // perPage is how many rows a list shows at once: browsers need seconds to lay out a thousand.
@@ -29,6 +30,8 @@ type pager struct {
 	Hint msg.Text
 	// Keep has other query parameters that every page needs.
 	Keep url.Values
+	// statuses are those that the filter offers.
+	statuses []appstatus.Status
 }
 
 // findFrom is from how many containers on a list can be searched.
@@ -37,9 +40,10 @@ const findFrom = 8
 // listQuery is which part of a list an address asks for.
 type listQuery struct {
 	find, sort string
-	// state is a key of stateFilters, or empty for all. view is tableView, or empty for tiles.
-	state, view string
-	page        int
+	// state is empty for all. view is tilesView, tableView, or empty for the list's default.
+	state appstatus.Status
+	view  string
+	page  int
 	// hint and keep are as in pager.
 	hint msg.Text
 	keep url.Values
@@ -51,13 +55,11 @@ func queryOf(v *request) listQuery {
 		sort: strings.Clone(v.Query("sort")),
 		page: v.QueryInt("page", 1),
 	}
-	for _, filter := range stateFilters {
-		if string(filter.group) == v.Query("state") {
-			q.state = string(filter.group)
-		}
+	if i := slices.Index(appstatus.All, appstatus.Status(v.Query("state"))); i >= 0 {
+		q.state = appstatus.All[i]
 	}
-	if v.Query("view") == tableView {
-		q.view = tableView
+	if view := v.Query("view"); isView(view) {
+		q.view = strings.Clone(view)
 	}
 	return q
 }
@@ -102,7 +104,8 @@ const maxFindWords = 100
 // pageOf finds what a query asks for in the texts of each, and cuts it to the page that it asks for; to the last one
 // where there are fewer.
 func pageOf[T any](q listQuery, address string, views []T, texts func(T) []string) ([]T, pager) {
-	p := pager{Action: address, Find: q.find, Sort: q.sort, State: q.state, View: q.view, Hint: q.hint, Keep: q.keep}
+	p := pager{Action: address, Find: q.find, Sort: q.sort, State: string(q.state), View: q.view, Hint: q.hint,
+		Keep: q.keep}
 	p.Needed = len(views) > perPage || q.find != ""
 	p.CanFind = p.Needed || len(views) >= findFrom
 	if p.Find != "" {

@@ -40,7 +40,7 @@ var projectSections = []struct {
 	pages      []string // other path prefixes that belong to it
 }{
 	{"Overview", "/project/", "house", auth.FindProject, true, nil},
-	{"Containers", "/containers/", "box", auth.ViewContainer, false, nil},
+	{"Apps", "/containers/", "box", auth.ViewContainer, false, nil},
 	{"Published versions", projectVersionsPath, "archive", auth.ViewContainer, false, []string{importVersionPath}},
 	{label: "Data"},
 	{"Small files", "/files/", "folder", auth.ViewFiles, false, nil},

@@ -27,7 +27,7 @@ func TestSidebar_MarksTheSection(t *testing.T) {
 func TestNavigation_ShowsGuestsOnlyWhatTheyCanUse(t *testing.T) {
 	s := newSite(t)
 	guest, contributor := s.get("guest", "/project/"+s.Project).body, s.get("contributor", "/project/"+s.Project).body
-	for _, link := range []string{"/containertemplates/", "/tokens/", "/containerlist/", "/volumes/project/",
+	for _, link := range []string{"/containertemplates/", "/tokens/", "/volumes/project/",
 		"/containers/images/", "/containers/create/"} {
 		require.Contains(t, contributor, `href="`+link)
 		require.NotContains(t, guest, `href="`+link)

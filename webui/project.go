@@ -10,6 +10,7 @@ import (
 	"kiosc/cluster/msg"
 	"kiosc/cluster/state"
 	"kiosc/manager/auth"
+	"kiosc/manager/service/apps/appstatus"
 	"kiosc/manager/service/projects"
 )
 
@@ -84,6 +85,26 @@ type projectRow struct {
 	// Counted says that the visitor may know how many containers there are.
 	Counted bool
 	Href    string
+}
+
+// statusCount is the number of apps with one status.
+type statusCount struct {
+	Text  msg.Text
+	Color string
+}
+
+// StatusCounts returns the counts that are not zero.
+func (r projectRow) StatusCounts() (counts []statusCount) {
+	for _, status := range appstatus.All {
+		switch n := r.Counts[status]; {
+		case n == 0:
+		case status == appstatus.Running: // a key of its own, for the grammar of other languages
+			counts = append(counts, statusCount{msg.New("%d running", n), statusColor(status)})
+		default:
+			counts = append(counts, statusCount{msg.New("%d %s", n, status.Text()), statusColor(status)})
+		}
+	}
+	return counts
 }
 
 // inTreeOrder returns the entries below a category, or all for an empty ID. Each category is followed by its contents.
@@ -164,15 +185,16 @@ func roleIn(view projects.View, a auth.Actor) msg.Text {
 type projectList struct {
 	Rows  []projectRow
 	Pages pager
-	// Apps are those of a project, if the user may open them.
-	Apps *tiles
+	// Apps are the first of a project's apps, if the user may open them.
+	Apps *containerTable
 
 	onlyOpens bool
 }
 
 func (l projectList) pieces() (from localized, rows, parts []piece) {
 	if l.Apps != nil {
-		return l.Apps.pieces()
+		from, rows, _ = l.Apps.pieces() // the overview has no pager
+		return from, rows, nil
 	}
 	for _, row := range l.Rows {
 		rows = append(rows, piece{row.ID, "projectrow", row})
@@ -210,14 +232,11 @@ type projectPage struct {
 
 var (
 	homeTemplate    = parse("home.html", "admin_steps.html")
-	projectTemplate = parse("project.html", "tiles.html")
+	projectTemplate = parse("project.html")
 )
 
 // Render writes the page.
 func (p homePage) Render(w io.Writer) error { return homeTemplate.Execute(w, p) }
-
-// Pager is that of the project's apps.
-func (p projectPage) Pager() pager { return p.Apps.Pager }
 
 // Render writes the page.
 func (p projectPage) Render(w io.Writer) error { return projectTemplate.Execute(w, p) }
@@ -260,21 +279,20 @@ func (ui *UI) inProject(v *request) (lister, error) {
 			return nil, err
 		}
 		if view.Type != state.TypeCategory {
-			return ui.appsOf(a, view, q)
+			return ui.appsOf(a, view)
 		}
 		return ui.projectsIn(a, project, len(view.Above)+1, q)
 	}, err
 }
 
-func (ui *UI) appsOf(a auth.Actor, project projects.View, q listQuery) (projectList, error) {
+// overviewApps is the number of tiles in a project's overview.
+const overviewApps = 12
+
+func (ui *UI) appsOf(a auth.Actor, project projects.View) (projectList, error) {
 	if !project.Rights[auth.ProxyContainer] {
 		return projectList{}, nil
 	}
-	all, err := ui.svc.Apps.OpenableIn(a, project.ID)
-	if err != nil {
-		return projectList{}, err
-	}
-	t, err := ui.tilesOf(a, all, "/project/"+project.ID, q)
+	t, err := ui.appList(a, appListing{project: project.ID, view: tilesView, limit: overviewApps})
 	return projectList{Apps: &t}, err
 }
 
@@ -299,12 +317,17 @@ func (ui *UI) viewedFor(v *request, right auth.Right) (view projects.View, err e
 	return view, err
 }
 
+// appListParameters belong to the list of a project's apps. Older links have them in the overview's URL.
+var appListParameters = []string{"find", "state", "view", "page"}
+
 func (ui *UI) project(v *request) error {
 	view, err := ui.viewed(v)
 	if err != nil {
 		return err
 	}
-	ui.recallView(v)
+	if view.Type != state.TypeCategory && slices.ContainsFunc(appListParameters, v.Request().URI().QueryArgs().Has) {
+		return v.Redirect("/containers/" + view.ID + "?" + rawQuery(v.Ctx))
+	}
 	list, follow, err := shown[projectList](v, ui.inProject)
 	if err != nil {
 		return err

@@ -35,6 +35,8 @@ type hit struct {
 	About   string   `json:"about"`
 	Project string   `json:"project"` // title
 	Href    string   `json:"href"`
+	// Status is that of an app, translated.
+	Status string `json:"status,omitempty"`
 }
 
 type searchPage struct {
@@ -56,7 +58,7 @@ var kindLabels = map[search.Kind]msg.Text{search.Project: "project", search.Cate
 
 // hitOf leads to what was found.
 func hitOf(h search.Hit) hit {
-	shown := hit{kindLabels[h.Kind], h.Title, h.About, h.ProjectTitle, ""}
+	shown := hit{Type: kindLabels[h.Kind], Title: h.Title, About: h.About, Project: h.ProjectTitle}
 	switch h.Kind {
 	case search.Project, search.Category:
 		shown.Href = "/project/" + h.ID
@@ -78,9 +80,22 @@ func hitOf(h search.Hit) hit {
 func (ui *UI) find(v *request) (query string, hits []hit, more bool, err error) {
 	query = strings.Clone(v.Query("q"))
 	found, more, err := ui.svc.Search.Find(v.Actor, query)
+	if err != nil {
+		return query, nil, false, err
+	}
+	var ids []string
+	for _, h := range found {
+		if h.Kind == search.Container {
+			ids = append(ids, h.ID)
+		}
+	}
+	statuses, err := ui.svc.Apps.Statuses(v.Actor, ids)
 	hits = make([]hit, len(found))
-	for i := range found {
-		hits[i] = hitOf(found[i])
+	for i, h := range found {
+		hits[i] = hitOf(h)
+		if status, ok := statuses[h.ID]; ok {
+			hits[i].Status = languageOf(v.Ctx).Text(status.Text())
+		}
 	}
 	return query, hits, more, err
 }

@@ -239,6 +239,7 @@ func deploymentOf(d *apps.DeploymentView) *client.DeploymentStatus {
 
 func readinessOf(v apps.ContainerView) client.Readiness {
 	out := client.Readiness{
+		AppStatus:   string(v.AppStatus),
 		Outcome:     orNull(string(v.Rollout.Outcome)),
 		PortProblem: orNull(v.Rollout.PortProblem().String()),
 		Step:        orNull(v.Step.String()),

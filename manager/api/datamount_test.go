@@ -66,6 +66,7 @@ func TestDataMounts_FromTheirDefinitionToAContainer(t *testing.T) {
 			Title:        "App",
 			ProjectTitle: "Mice",
 			State:        "initial",
+			AppStatus:    "not started",
 		}},
 	}, view)
 

@@ -40,6 +40,7 @@ func TestTheImageAllowListBindsEverybody(t *testing.T) {
 		ProjectTitle: list.NotAllowed[0].ProjectTitle,
 		Image:        "nginx:1",
 		State:        "initial",
+		AppStatus:    "not started",
 	}, list.NotAllowed[0])
 	for _, user := range []string{"contributor", "root"} {
 		status, body = create(user, "alpine")

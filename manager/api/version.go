@@ -69,6 +69,7 @@ func asVersion(site string, v *versions.View) client.PublishedVersion {
 		Revision:        v.Revision,
 		URL:             site + v.Path(),
 		Status:          v.Container.Status.Shown().String(),
+		AppStatus:       string(v.AppStatus),
 		Published:       timestamp(v.PublishedAt),
 		VersionContents: asContents(v.Contents),
 		Unprotected:     v.Damage.Text().String(),
@@ -78,7 +79,7 @@ func asVersion(site string, v *versions.View) client.PublishedVersion {
 			Reason: v.Check.Reason}
 	}
 	if t := v.Tombstone; t != nil {
-		out.Status = client.VersionWithdrawn
+		out.Status, out.AppStatus = client.VersionWithdrawn, client.VersionWithdrawn
 		out.Withdrawal = &client.VersionWithdrawal{Date: timestamp(t.At), User: t.User, Reason: t.Reason}
 		return out
 	}

@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"cmp"
 	"context"
 	"slices"
 	"strings"
@@ -16,7 +17,7 @@ const completionTime = 3 * time.Second
 var completers = map[string]func(context.Context, *connection) ([]cobra.Completion, error){
 	"APP": func(ctx context.Context, c *connection) ([]cobra.Completion, error) {
 		all, err := c.listContainers(ctx)
-		return completions(all, func(one *container) string { return one.Status }), err
+		return completions(all, func(one *container) string { return cmp.Or(one.AppStatus, one.Status) }), err
 	},
 	"PROJECT": func(ctx context.Context, c *connection) ([]cobra.Completion, error) {
 		all, err := c.listProjects(ctx)

@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"io"
@@ -85,7 +86,7 @@ func showSwept(w io.Writer, all []client.CleanupResult, done, would, none string
 		if len(one.SavedVolumes) > 0 {
 			result += "; takes final snapshots of: " + strings.Join(one.SavedVolumes, ", ")
 		}
-		rows = append(rows, []string{one.Project, one.Title, one.ID, one.State, result})
+		rows = append(rows, []string{one.Project, one.Title, one.ID, cmp.Or(one.AppStatus, one.State), result})
 	}
 	return table(w, sweptHead, rows)
 }

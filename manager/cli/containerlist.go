@@ -82,19 +82,25 @@ func isStarting(status string, r client.Readiness) bool {
 	return strings.HasPrefix(status, "running") && r.Ready != nil && !*r.Ready && !r.HostUnreachable
 }
 
-// statusText adds what the API's status omits for compatibility.
+// statusText returns the server's status, with a note if something needs attention.
 func statusText(status string, r client.Readiness) string {
+	shown := r.AppStatus
 	switch {
-	case r.HostUnreachable:
-		return "host unreachable"
-	case (status == "running" || status == "running (suspended)") && orEmpty(r.Outcome) == client.OutcomeFailed:
-		return "running (deployment failed)"
-	case isStarting(status, r) && r.PortProblem != nil:
-		return "starting (check the port)"
+	case shown != "":
+	case r.HostUnreachable: // from here on, the server is too old to send AppStatus
+		shown = "host unreachable"
 	case isStarting(status, r):
-		return "starting"
+		shown = "starting"
+	default:
+		shown = status
 	}
-	return status
+	switch {
+	case (shown == "running" || strings.Contains(shown, "suspended")) && orEmpty(r.Outcome) == client.OutcomeFailed:
+		return shown + " (deployment failed)"
+	case shown == "starting" && r.PortProblem != nil:
+		return "starting (check the port)"
+	}
+	return shown
 }
 
 const containerHead = "APP | UUID | STATUS | NODE | IMAGE"

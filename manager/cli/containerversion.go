@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -191,7 +192,8 @@ func showVersions(w io.Writer, all []client.PublishedVersion) error {
 		if v.LastCheck != nil {
 			check = v.LastCheck.Result
 		}
-		rows = append(rows, []string{v.Title, v.Name, revisionOf(v), markUnprotected(v.Status, v.Unprotected), check,
+		status := markUnprotected(cmp.Or(v.AppStatus, v.Status), v.Unprotected)
+		rows = append(rows, []string{v.Title, v.Name, revisionOf(v), status, check,
 			clock(v.Published.Time), v.URL})
 	}
 	return table(w, "APP | VERSION | REVISION | STATUS | CHECK | PUBLISHED | URL", rows)

@@ -51,7 +51,7 @@ func TestContainerPublish_UntilWithdrawal(t *testing.T) {
 	require.Contains(t, s.refused(1, "container", "update", v.UUID, "--tag", "2"), "cannot be changed")
 	require.Contains(t, s.refused(1, "container", "withdraw", "App", "v1"), "add --force")
 	require.Contains(t, s.ok("container", "withdraw", v.UUID, "--force", "--reason", "Wrong."), "by owner. Wrong.")
-	require.Regexp(t, `old +1 +asleep.*\n.*v1 +2 +withdrawn`, s.ok("container", "versions", "App"))
+	require.Regexp(t, `old +1 +stopped.*\n.*v1 +2 +withdrawn`, s.ok("container", "versions", "App"))
 	require.NotContains(t, s.ok("container", "versions", "--project", "Mice"), "v1 ")
 }
 

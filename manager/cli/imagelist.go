@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"cmp"
 	"fmt"
 	"io"
 
@@ -59,7 +60,8 @@ func showImageAllowList(w io.Writer, list client.ImageAllowList) error {
 	}
 	rows = nil
 	for _, c := range list.NotAllowed {
-		rows = append(rows, []string{c.ProjectTitle, c.Title, c.ID, markPushed(c.Image, c.Pushed), c.State})
+		rows = append(rows, []string{c.ProjectTitle, c.Title, c.ID, markPushed(c.Image, c.Pushed),
+			cmp.Or(c.AppStatus, c.State)})
 	}
 	if _, err := fmt.Fprintln(w, "\nNo longer allowed:"); err != nil {
 		return err

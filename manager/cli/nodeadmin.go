@@ -213,7 +213,7 @@ func showDetails(w io.Writer, n client.NodeStatus, now time.Time) error {
 		if c.Starting && c.State == "running" {
 			c.State = "starting"
 		}
-		rows = append(rows, []string{c.ID, c.Project, c.Title, c.State, orDash(c.Note)})
+		rows = append(rows, []string{c.ID, c.Project, c.Title, cmp.Or(c.AppStatus, c.State), orDash(c.Note)})
 	}
 	fmt.Fprintln(w)
 	return table(w, "INSTANCE | PROJECT | APP | STATE | NOTE", rows)
@@ -331,7 +331,7 @@ func stillRuns(n client.NodeStatus, now time.Time) string {
 		if slices.Contains(idle, c.State) {
 			continue
 		}
-		fmt.Fprintf(&text, "  %s (%s), %s", plain(c.Title), plain(c.Project), plain(c.State))
+		fmt.Fprintf(&text, "  %s (%s), %s", plain(c.Title), plain(c.Project), plain(cmp.Or(c.AppStatus, c.State)))
 		if why := cmp.Or(c.Note, waits); why != "" {
 			fmt.Fprintf(&text, ": %s", plain(why))
 		}

@@ -165,7 +165,7 @@ func TestWait_PullFailsWhileTheAppRuns(t *testing.T) {
 	require.Contains(t, s.ok("container", "ls"), "running (deployment failed)", "a later observation keeps the failure")
 	s.Do(&state.ContainerReported{Container: id, Node: c.Instance.Node, State: state.Running,
 		DockerID: c.Instance.DockerID, Suspension: state.Suspension{IdleSince: time.Now().UTC()}})
-	require.Contains(t, s.ok("container", "ls"), "running (deployment failed)", "and so does a suspension")
+	require.Contains(t, s.ok("container", "ls"), "suspended (deployment failed)", "and so does a suspension")
 }
 
 func TestWait_OlderManager(t *testing.T) {

@@ -32,8 +32,9 @@ type RemoveStoppedInput struct {
 type CleanupResult struct {
 	ID             string   `json:"sodar_uuid"`
 	Title          string   `json:"title"`
-	Project        string   `json:"project"` // title
-	State          string   `json:"state"`   // before the operation
+	Project        string   `json:"project"`              // title
+	State          string   `json:"state"`                // before the operation
+	AppStatus      string   `json:"app_status,omitempty"` // before the operation; see Readiness
 	Done           bool     `json:"done"`
 	Detail         string   `json:"detail"` // why it is not done; empty in a dry run
 	DeletedVolumes []string `json:"deleted_volumes,omitempty"`

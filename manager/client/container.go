@@ -60,6 +60,8 @@ type DeploymentStatus struct {
 
 // Readiness shows what a state of "running" hides. All fields are zero in responses of older managers.
 type Readiness struct {
+	// AppStatus is the status that pages and the CLI show, such as running, suspended, stopped or failed.
+	AppStatus string `json:"app_status"`
 	// Ready is false until the app's port accepts connections, and nil unless the state is running.
 	Ready *bool `json:"ready"`
 	// PortProblem names a port that is probably wrong, for callers who may read the log.

@@ -39,6 +39,7 @@ type DataMountContainerOf[T ~string] struct {
 	Title        string `json:"title"`
 	ProjectTitle string `json:"project_title"`
 	State        T      `json:"state"`
+	AppStatus    T      `json:"app_status,omitempty"` // see Readiness
 }
 
 // ProjectDataMount is a data mount that a project's containers can use.

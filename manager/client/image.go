@@ -24,7 +24,8 @@ type DisallowedContainerOf[T ~string] struct {
 	ProjectTitle string `json:"project_title"`
 	Image        string `json:"image"`
 	State        T      `json:"state"`
-	Pushed       bool   `json:"pushed,omitempty"` // the image was pushed or imported
+	AppStatus    T      `json:"app_status,omitempty"` // see Readiness
+	Pushed       bool   `json:"pushed,omitempty"`     // the image was pushed or imported
 }
 
 // ImageAllowListInput replaces the allow-list.

@@ -66,9 +66,10 @@ type PlacedContainerOf[T ~string] struct {
 	Title         string  `json:"title"`
 	Project       string  `json:"project"` // title
 	State         T       `json:"state"`
-	Owner         string  `json:"owner,omitempty"`    // user name, for a per-user instance
-	Starting      bool    `json:"starting,omitempty"` // running, but its port is still closed
-	Active        bool    `json:"active"`             // running or starting; only then reservations count
+	AppStatus     T       `json:"app_status,omitempty"` // see Readiness
+	Owner         string  `json:"owner,omitempty"`      // user name, for a per-user instance
+	Starting      bool    `json:"starting,omitempty"`   // running, but its port is still closed
+	Active        bool    `json:"active"`               // running or starting; only then reservations count
 	ReservedCPUs  float64 `json:"reserved_cpus,omitempty"`
 	ReservedBytes int64   `json:"reserved_memory_bytes,omitempty"`
 	Note          T       `json:"note,omitempty"` // why it cannot be moved

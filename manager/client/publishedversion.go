@@ -21,6 +21,7 @@ type PublishedVersion struct {
 	URL       string  `json:"url"`
 	// Status is asleep, withdrawn, or the status of a container.
 	Status    string  `json:"status"`
+	AppStatus string  `json:"app_status,omitempty"` // withdrawn, or as in Readiness
 	Published Time    `json:"date_published"`
 	User      *string `json:"user"`
 	VersionContents

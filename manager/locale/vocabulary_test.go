@@ -17,7 +17,6 @@ var (
 
 // keptKeys may use a retired word.
 var keptKeys = []string{
-	"Containers", // a navigation entry, and a group of routes in the API reference
 	// REST errors and a log line of the original Kiosc
 	"Container Template with this Title already exists.",
 	"Container with this Project and Title already exists.",

@@ -212,6 +212,7 @@ func New(cfg Config) *Services {
 	s.Projects = projects.New(projects.Config{
 		Store:         cfg.Node.Store(),
 		Timeline:      s.Timeline,
+		Hosts:         cfg.Hosts,
 		CreatesHere:   set.Upstream.CreatesHere(),
 		FilesOff:      set.Files.Off,
 		DelegateLimit: func() int { return now().DelegateLimit },
@@ -273,7 +274,7 @@ func New(cfg Config) *Services {
 		Bundles: s.Bundles,
 		Deploy:  s.Deploy,
 	})
-	s.Data = data.New(data.Config{Node: cfg.Node, Timeline: s.Timeline})
+	s.Data = data.New(data.Config{Node: cfg.Node, Timeline: s.Timeline, Hosts: cfg.Hosts})
 	s.Volumes = volumes.New(volumes.Config{
 		Node:      cfg.Node,
 		Timeline:  s.Timeline,

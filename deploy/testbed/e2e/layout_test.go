@@ -237,6 +237,7 @@ func fillForLayout(k *testbed.Kiosc, b *browser) []string {
 	pages := []string{"/", "/containerlist/", "/tokens/", "/tokens/create", "/account/", "/api/docs/",
 		"/containertemplates/site", "/containertemplates/site/create", "/project/create",
 		"/kioscadmin/users/create", "/logout/", "/nowhere", "/apps/?view=table", "/apps/?view=tiles",
+		"/containers/" + project + "?view=tiles", "/containers/" + project + "?view=table",
 		"/containers/move/" + last, "/search/?q=atlas", "/manual/apps", "/manual/?q=backup",
 		"/notices/", "/notices/mails", "/kioscadmin/announcement/create",
 		"/apps/kidney-atlas-3f2a9c1e", // offers to request access

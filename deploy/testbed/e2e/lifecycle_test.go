@@ -79,7 +79,7 @@ http.server.HTTPServer(('', 8080), App).serve_forever()"`})
 	list := open(t, "http://"+k.Addr)
 	logIn(list)
 	list.visit("/containers/detail/" + id)
-	list.until("the state is shown", `document.body.innerText.includes("running (not answering)")`)
+	list.until("the state is shown", `document.body.innerText.includes("not answering")`)
 
 	k.Docker("exec", k.Containers(id)[0], "touch", "/tmp/ready")
 	b.until("the lobby goes on to the app", `document.body.innerText === "the app is here"`)

@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"kiosc/cluster/state"
+	"kiosc/manager/service/apps/appstatus"
 	"kiosc/manager/service/site"
 )
 
@@ -44,6 +45,7 @@ func (n *Controller) placed(tx *state.Tx, host *state.Node) (list []site.PlacedC
 		return nil, err
 	}
 	projects := make(map[string]string) // titles
+	statuses := appstatus.NewReader(tx, n.cfg.Hub)
 	for _, c := range all {
 		title, ok := projects[c.Project]
 		if !ok {
@@ -53,8 +55,12 @@ func (n *Controller) placed(tx *state.Tx, host *state.Node) (list []site.PlacedC
 			}
 			title, projects[c.Project] = project.Title, project.Title
 		}
+		status, err := statuses.OfInstance(&c)
+		if err != nil {
+			return nil, err
+		}
 		one := site.PlacedContainer{ID: c.ID, Title: c.Spec.Title, Project: title, State: c.Status.Shown(),
-			Active: c.Status.Active()}
+			AppStatus: status.Text(), Active: c.Status.Active()}
 		if one.Active {
 			one.Starting = c.Status.State == state.Running && c.Closed != nil
 			one.ReservedCPUs, one.ReservedBytes = float64(c.Spec.ReservedMilliCPUs)/1000, c.Spec.ReservedMemory

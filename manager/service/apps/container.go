@@ -14,6 +14,7 @@ import (
 	"kiosc/cluster/spec"
 	"kiosc/cluster/state"
 	"kiosc/manager/auth"
+	"kiosc/manager/service/apps/appstatus"
 	"kiosc/manager/service/timeline"
 )
 
@@ -34,6 +35,8 @@ type ContainerInput struct {
 type ContainerView struct {
 	state.Workload
 	ProjectTitle string
+	// AppStatus is the status that people see. Workload.Status is the stored state.
+	AppStatus appstatus.Status
 	// Rollout has a reason and a port only for users who may read the log.
 	Rollout state.Rollout
 	// NodeName is where the container is placed; empty before the first start.
@@ -84,7 +87,7 @@ type ContainerView struct {
 
 // Containers lists a project's containers without published versions, newest first.
 func (s *Service) Containers(a auth.Actor, project string) ([]ContainerView, error) {
-	return s.PageIn(a, project, pickAll)
+	return s.PageIn(a, project, WithoutVersions, pickAll)
 }
 
 // standing is what an actor is in a project, for all of its containers.
@@ -186,11 +189,14 @@ func (s *Service) view(tx *state.Tx, in standing, c state.Workload) (v Container
 	if v.Unreachable, err = s.unreachable(tx, &c, pool); err != nil {
 		return v, err
 	}
+	if v.AppStatus, err = s.StatusReader(tx).Of(new(c.Summary())); err != nil {
+		return v, err
+	}
 	if v.Unreachable {
 		v.Notice = outageNotice(&c, &node)
 	}
 	for _, one := range pool {
-		if one.Status.State == state.Running {
+		if one.Status.State == state.Running && !v.Unreachable {
 			v.Running++
 		}
 	}

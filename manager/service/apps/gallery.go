@@ -41,15 +41,6 @@ func (s *Service) OpenableWhere(a auth.Actor, filter Filter) (list []Openable, e
 	return list, err
 }
 
-// OpenableIn is Openable for one project.
-func (s *Service) OpenableIn(a auth.Actor, project string) (list []Openable, err error) {
-	err = s.inProject(a, project, auth.ProxyContainer, func(tx *state.Tx, places []auth.Place) error {
-		list, err = openableIn(tx, a, auth.ByID(places), everyApp)
-		return err
-	})
-	return list, err
-}
-
 // OpenableByIDPrefix is Openable for the apps whose ID begins with prefix. It reads no other containers.
 func (s *Service) OpenableByIDPrefix(a auth.Actor, prefix string) (list []Openable, err error) {
 	if !mayList(a) {

@@ -6,6 +6,7 @@ import (
 	"kiosc/cluster/fault"
 	"kiosc/cluster/state"
 	"kiosc/manager/auth"
+	"kiosc/manager/service/apps/appstatus"
 	"kiosc/manager/service/timeline"
 )
 
@@ -82,6 +83,9 @@ func (s *Service) Visited(a auth.Actor, id string) (view ContainerView, err erro
 			w.Status().State = state.Initial
 		}
 		view, err = s.viewOf(tx, a, w)
+		if !there && c.Spec.OnDemand() && !c.Status.Pending() {
+			view.AppStatus = appstatus.NotStarted // the visitor's instance, whatever the others do
+		}
 		view.RestartFailed = there && own.Status.RestartFailed() // w may have the state that the visitor sees
 		view.Waits, view.Ahead = !turn.Seen.IsZero(), turn.Ahead
 		if a.App != "" {

@@ -48,6 +48,7 @@ func (v *ContainerView) forLink(review bool) {
 		Ahead:   v.Ahead,
 
 		Unreachable: v.Unreachable,
+		AppStatus:   v.AppStatus,
 	}
 	*v.Spec() = spec.Spec{
 		Title:      c.Spec().Title,

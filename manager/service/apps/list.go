@@ -6,6 +6,7 @@ import (
 
 	"kiosc/cluster/state"
 	"kiosc/manager/auth"
+	"kiosc/manager/service/apps/appstatus"
 )
 
 // Entry is a container in a list. Unlike a ContainerView, it is cheap enough to build for the whole site.
@@ -13,26 +14,21 @@ type Entry struct {
 	// ContainerSummary is shared and must not be changed. Its reasons are not masked, so only views may show them.
 	*state.ContainerSummary
 	ProjectTitle, NodeName string
-	// Unreachable and Starting are as in a ContainerView and its Rollout.
-	Unreachable, Starting bool
-	// Failed means that the container has failed, or runs although its last action has failed.
-	Failed bool
+	AppStatus              appstatus.Status
+	// UpdateFailed means that the app still serves although its last action has failed, and was not rolled back. It is
+	// set only in the selection WithAwakeVersions, because it needs a pool's whole record.
+	UpdateFailed bool
+	// Favourite is set only in the selection FavouritesFirst.
+	Favourite bool
 }
 
 // Entry returns the view's entry.
 func (v *ContainerView) Entry() *Entry {
-	e := &Entry{ContainerSummary: new(v.Summary()), ProjectTitle: v.ProjectTitle, NodeName: v.NodeName}
-	e.setCondition(v.Rollout, v.Unreachable)
-	return e
+	return &Entry{ContainerSummary: new(v.Summary()), ProjectTitle: v.ProjectTitle, NodeName: v.NodeName,
+		AppStatus: v.AppStatus}
 }
 
-func (e *Entry) setCondition(r state.Rollout, unreachable bool) {
-	e.Unreachable, e.Starting = unreachable, r.Starting && !unreachable
-	e.Failed = e.State == state.Failed && !e.Pending() ||
-		e.State == state.Running && r.Outcome == state.OutcomeFailed && !r.Deployment
-}
-
-// Selection says which published versions a list includes.
+// Selection says which published versions a list includes, and whether its order is personal.
 type Selection int
 
 // The selections.
@@ -40,6 +36,8 @@ const (
 	WithoutVersions Selection = iota
 	WithAwakeVersions
 	WithVersions
+	// FavouritesFirst is WithoutVersions in the order of Openable. The others list the newest first.
+	FavouritesFirst
 )
 
 func (s Selection) includes(c *state.ContainerSummary) bool {
@@ -79,10 +77,10 @@ func (s *Service) Page(a auth.Actor, which Selection, pick Pick) (views []Contai
 	return views, err
 }
 
-// PageIn is Page for one project, without versions.
-func (s *Service) PageIn(a auth.Actor, project string, pick Pick) (views []ContainerView, err error) {
+// PageIn is Page for one project.
+func (s *Service) PageIn(a auth.Actor, project string, which Selection, pick Pick) (views []ContainerView, err error) {
 	err = s.inProject(a, project, auth.ViewContainer, func(tx *state.Tx, places []auth.Place) error {
-		views, err = s.page(tx, a, places, WithoutVersions, pick)
+		views, err = s.page(tx, a, places, which, pick)
 		return err
 	})
 	return views, err
@@ -151,35 +149,54 @@ func (s *Service) entries(tx *state.Tx, a auth.Actor, in map[string]auth.Place, 
 	if err != nil {
 		return nil, err
 	}
-	entries, nodes := make([]*Entry, 0, len(all)), map[string]*state.Node{"": {}}
-	for _, c := range all {
-		if !which.includes(c) {
-			continue
-		}
-		node := nodes[c.Node]
-		if node == nil {
-			n, _, err := tx.Node(c.Node)
+	all = slices.DeleteFunc(all, func(c *state.ContainerSummary) bool { return !which.includes(c) })
+	entries, err := orderedEntries(tx, a, in, all, which)
+	if err != nil {
+		return nil, err
+	}
+	statuses, nodeNames := s.StatusReader(tx), map[string]string{"": ""}
+	for _, e := range entries {
+		name, known := nodeNames[e.Node]
+		if !known {
+			node, _, err := tx.Node(e.Node)
 			if err != nil {
 				return nil, err
 			}
-			node, nodes[c.Node] = &n, &n
+			name, nodeNames[e.Node] = node.Name, node.Name
 		}
-		e := &Entry{ContainerSummary: c, ProjectTitle: in[c.Project].Title, NodeName: node.Name}
-		running := c.State == state.Running
-		e.setCondition(c.Rollout, running && !c.Pending() && c.Serves && s.hostLost(c.Node, node))
-		if running && c.IsPool {
-			if err := s.setPoolCondition(tx, e); err != nil {
+		e.ProjectTitle, e.NodeName = in[e.Project].Title, name
+		if e.AppStatus, err = statuses.Of(e.ContainerSummary); err != nil {
+			return nil, err
+		}
+		if which == WithAwakeVersions {
+			if e.UpdateFailed, err = updateFailed(tx, e); err != nil {
 				return nil, err
 			}
 		}
-		entries = append(entries, e)
 	}
-	slices.SortFunc(entries, func(a, b *Entry) int {
+	return entries, nil
+}
+
+// orderedEntries returns incomplete entries in the order of the selection.
+func orderedEntries(tx *state.Tx, a auth.Actor, in map[string]auth.Place, all []*state.ContainerSummary,
+	which Selection) ([]*Entry, error) {
+	entries := make([]*Entry, 0, len(all))
+	if which == FavouritesFirst {
+		list, err := openable(tx, a, in, all)
+		for _, app := range list {
+			entries = append(entries, &Entry{ContainerSummary: app.ContainerSummary, Favourite: app.Favourite})
+		}
+		return entries, err
+	}
+	slices.SortFunc(all, func(a, b *state.ContainerSummary) int {
 		if order := b.CreatedAt.Compare(a.CreatedAt); order != 0 {
 			return order
 		}
-		return compareTies(a.ContainerSummary, b.ContainerSummary)
+		return compareTies(a, b)
 	})
+	for _, c := range all {
+		entries = append(entries, &Entry{ContainerSummary: c})
+	}
 	return entries, nil
 }
 
@@ -194,16 +211,21 @@ func compareTies(a, b *state.ContainerSummary) int {
 	return cmp.Or(cmp.Compare(a.Project, b.Project), cmp.Compare(name(a), name(b)), cmp.Compare(a.ID, b.ID))
 }
 
-func (s *Service) setPoolCondition(tx *state.Tx, e *Entry) error {
-	w, _, err := tx.Workload(e.ID)
-	if err != nil {
-		return err
+func updateFailed(tx *state.Tx, e *Entry) (bool, error) {
+	if e.State != state.Running || e.AppStatus == appstatus.Failed {
+		return false, nil
 	}
-	pool, err := tx.PoolOf(e.ID)
-	if err != nil {
-		return err
+	r := e.Rollout
+	if e.IsPool {
+		w, _, err := tx.Workload(e.ID)
+		if err != nil {
+			return false, err
+		}
+		pool, err := tx.PoolOf(e.ID)
+		if err != nil {
+			return false, err
+		}
+		r = state.RolloutOf(&w, pool)
 	}
-	unreachable, err := s.unreachable(tx, &w, pool)
-	e.setCondition(state.RolloutOf(&w, pool), unreachable)
-	return err
+	return r.Outcome == state.OutcomeFailed && !r.Deployment, nil
 }

@@ -18,24 +18,6 @@ func (s *Service) GoingAway(instance string) (going bool) {
 	return err == nil && going
 }
 
-// Shown is the state for people. The stored state remains running while a host is unreachable.
-func (v *ContainerView) Shown() msg.Text {
-	if v.Unreachable {
-		return shownUnreachable
-	}
-	return v.Workload.Status().Shown()
-}
-
-// Shown is that of the entry's ContainerView.
-func (e *Entry) Shown() msg.Text {
-	if e.Unreachable {
-		return shownUnreachable
-	}
-	return e.Status.Shown()
-}
-
-const shownUnreachable msg.Text = "host unreachable"
-
 // unreachable reports whether a running workload is served only by unreachable hosts.
 func (s *Service) unreachable(tx *state.Tx, w *state.Workload, pool []state.Instance) (lost bool, err error) {
 	if w.Status().State != state.Running || w.Status().Pending() {

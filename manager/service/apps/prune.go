@@ -59,7 +59,7 @@ func (s *Service) prune(ctx context.Context, a auth.Actor, action state.Action, 
 	results := []client.CleanupResult{}
 	for _, view := range views {
 		one := client.CleanupResult{ID: view.ID, Title: view.Spec().Title, Project: view.ProjectTitle,
-			State: view.Workload.Status().Shown().String()}
+			State: view.Workload.Status().Shown().String(), AppStatus: string(view.AppStatus)}
 		fate := fates[view.ID]
 		one.DeletedVolumes, one.KeptVolumes = fate.Deleted, slices.Concat(fate.Kept, fate.Personal)
 		one.SavedVolumes = fate.Saved

@@ -8,6 +8,7 @@ package data
 import (
 	"kiosc/cluster/consensus"
 	"kiosc/cluster/state"
+	"kiosc/manager/service/apps/appstatus"
 	"kiosc/manager/service/timeline"
 )
 
@@ -15,6 +16,7 @@ import (
 type Config struct {
 	Node     *consensus.Node
 	Timeline *timeline.Timeline
+	Hosts    appstatus.Hosts // optional
 }
 
 // Service is safe for concurrent use.

@@ -13,6 +13,7 @@ import (
 	"kiosc/cluster/state"
 	"kiosc/manager/auth"
 	"kiosc/manager/client"
+	"kiosc/manager/service/apps/appstatus"
 	"kiosc/manager/service/timeline"
 )
 
@@ -57,7 +58,7 @@ func (s *Service) DataMounts(a auth.Actor) (views []DataMountView, err error) {
 			return err
 		}
 		for _, m := range mounts {
-			v, err := dataMountView(tx, &m, namers[m.Name])
+			v, err := s.dataMountView(tx, &m, namers[m.Name])
 			if err != nil {
 				return err
 			}
@@ -82,13 +83,14 @@ func (s *Service) DataMount(a auth.Actor, name string) (view DataMountView, err 
 		if err != nil {
 			return err
 		}
-		view, err = dataMountView(tx, &m, namers[name])
+		view, err = s.dataMountView(tx, &m, namers[name])
 		return err
 	})
 	return view, err
 }
 
-func dataMountView(tx *state.Tx, m *state.DataMount, namers []state.Container) (v DataMountView, err error) {
+func (s *Service) dataMountView(tx *state.Tx, m *state.DataMount,
+	namers []state.Container) (v DataMountView, err error) {
 	v = DataMountView{
 		Name: m.Name,
 		DataMountInput: client.DataMountInput{
@@ -123,13 +125,18 @@ func dataMountView(tx *state.Tx, m *state.DataMount, namers []state.Container) (
 	slices.SortFunc(v.Projects, func(a, b client.DataMountProject) int {
 		return strings.Compare(a.FullTitle, b.FullTitle)
 	})
+	statuses := appstatus.NewReader(tx, s.cfg.Hosts)
 	for _, c := range namers {
 		title, err := tx.FullTitle(c.Project)
 		if err != nil {
 			return v, err
 		}
-		v.Containers = append(v.Containers,
-			DataUser{ID: c.ID, Title: c.Spec.Title, ProjectTitle: title, State: c.Status.Shown()})
+		status, err := statuses.OfContainer(&c)
+		if err != nil {
+			return v, err
+		}
+		v.Containers = append(v.Containers, DataUser{ID: c.ID, Title: c.Spec.Title, ProjectTitle: title,
+			State: c.Status.Shown(), AppStatus: status.Text()})
 	}
 	slices.SortFunc(v.Containers, func(a, b DataUser) int {
 		return cmp.Or(strings.Compare(a.ProjectTitle, b.ProjectTitle), strings.Compare(a.Title, b.Title))

@@ -14,6 +14,7 @@ import (
 	"kiosc/cluster/state"
 	"kiosc/manager/auth"
 	"kiosc/manager/client"
+	"kiosc/manager/service/apps/appstatus"
 	"kiosc/manager/service/timeline"
 )
 
@@ -29,13 +30,13 @@ func (s *Service) ImageAllowList(a auth.Actor) (list ImageAllowList, err error) 
 		return list, err
 	}
 	err = s.store.View(func(tx *state.Tx) (err error) {
-		list, err = imageAllowList(tx)
+		list, err = s.imageAllowList(tx)
 		return err
 	})
 	return list, err
 }
 
-func imageAllowList(tx *state.Tx) (list ImageAllowList, err error) {
+func (s *Service) imageAllowList(tx *state.Tx) (list ImageAllowList, err error) {
 	list = ImageAllowList{Patterns: []string{}, NotAllowed: []NotAllowed{}}
 	patterns, err := tx.ImageAllowList()
 	if err != nil || len(patterns) == 0 {
@@ -43,6 +44,7 @@ func imageAllowList(tx *state.Tx) (list ImageAllowList, err error) {
 	}
 	list.Patterns, list.AllowPushed = patterns, tx.PushedImagesAllowed()
 	var wrong error
+	statuses := s.cfg.Apps.StatusReader(tx)
 	err = tx.EachContainer(func(c state.Container) bool {
 		var pushed bool
 		if pushed, wrong = tx.UsesPushedImage(c.Project, &c.Spec, &c.Status); wrong != nil {
@@ -53,6 +55,10 @@ func imageAllowList(tx *state.Tx) (list ImageAllowList, err error) {
 		if listed && !(pushed && tx.ForbidsPushedImages()) {
 			return true
 		}
+		var status appstatus.Status
+		if status, wrong = statuses.OfContainer(&c); wrong != nil {
+			return false
+		}
 		var project state.Project
 		project, _, wrong = tx.Project(c.Project)
 		list.NotAllowed = append(list.NotAllowed, NotAllowed{
@@ -62,6 +68,7 @@ func imageAllowList(tx *state.Tx) (list ImageAllowList, err error) {
 			ProjectTitle: project.Title,
 			Image:        c.Spec.Image(),
 			State:        c.Status.Shown(),
+			AppStatus:    status.Text(),
 			Pushed:       pushed,
 		})
 		return wrong == nil

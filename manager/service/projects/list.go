@@ -63,7 +63,7 @@ func (s *Service) Page(a auth.Actor, pick func([]*Entry) []*Entry) (views []View
 			if err != nil {
 				return err
 			}
-			view, err := ViewOf(tx, a, p)
+			view, err := s.countedView(tx, a, p)
 			if err != nil {
 				return err
 			}

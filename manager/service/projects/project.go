@@ -11,39 +11,13 @@ import (
 	"kiosc/cluster/msg"
 	"kiosc/cluster/state"
 	"kiosc/manager/auth"
+	"kiosc/manager/service/apps/appstatus"
 	"kiosc/manager/service/timeline"
 	"kiosc/manager/web/markdown"
 )
 
-// Counts is how many containers of a project run, are stopped, and have failed.
-type Counts struct {
-	Running, Stopped, Failed int
-}
-
-// StateGroup is a summary of container states, for counts and filters.
-type StateGroup string
-
-// The groups of states.
-const (
-	GroupRunning StateGroup = "running"
-	GroupStopped StateGroup = "stopped"
-	GroupFailed  StateGroup = "failed"
-)
-
-// GroupOf returns the group of a container's status.
-func GroupOf(s *state.Status) StateGroup {
-	switch s.State {
-	case state.Running, state.Restarting, state.Pulling:
-		return GroupRunning
-	case state.Failed, state.Dead:
-		return GroupFailed
-	case state.Exited:
-		if s.Differs() { // nobody stopped it
-			return GroupFailed
-		}
-	}
-	return GroupStopped
-}
+// Counts is the number of a project's apps by status.
+type Counts map[appstatus.Status]int
 
 // Ref is a project or category, by its id and title.
 type Ref struct {
@@ -63,10 +37,10 @@ type View struct {
 }
 
 // Get returns one project or category.
-func (s *Service) Get(a auth.Actor, id string) (View, error) { return s.get(a, id, ViewOf) }
+func (s *Service) Get(a auth.Actor, id string) (View, error) { return s.get(a, id, s.countedView) }
 
 // Head is Get without Counts, which need all of the project's containers.
-func (s *Service) Head(a auth.Actor, id string) (View, error) { return s.get(a, id, headOf) }
+func (s *Service) Head(a auth.Actor, id string) (View, error) { return s.get(a, id, ViewOf) }
 
 func (s *Service) get(a auth.Actor, id string,
 	build func(*state.Tx, auth.Actor, state.Project) (View, error)) (view View, err error) {
@@ -115,7 +89,8 @@ func (s *Service) projectFor(a auth.Actor, id string, right auth.Right) (p state
 	return p, err
 }
 
-func headOf(tx *state.Tx, a auth.Actor, p state.Project) (View, error) {
+// ViewOf returns a project's view without Counts. The caller checks that the actor may find it.
+func ViewOf(tx *state.Tx, a auth.Actor, p state.Project) (View, error) {
 	role, err := tx.RoleOf(p.ID, a.User.ID)
 	if err != nil {
 		return View{}, err
@@ -135,9 +110,9 @@ func headOf(tx *state.Tx, a auth.Actor, p state.Project) (View, error) {
 	return view, nil
 }
 
-// ViewOf returns a project's view. The caller checks that the actor may find it.
-func ViewOf(tx *state.Tx, a auth.Actor, p state.Project) (View, error) {
-	view, err := headOf(tx, a, p)
+// countedView is ViewOf with Counts.
+func (s *Service) countedView(tx *state.Tx, a auth.Actor, p state.Project) (View, error) {
+	view, err := ViewOf(tx, a, p)
 	if err != nil || !view.Rights[auth.ViewContainer] {
 		return view, err
 	}
@@ -145,15 +120,14 @@ func ViewOf(tx *state.Tx, a auth.Actor, p state.Project) (View, error) {
 	if err != nil {
 		return View{}, err
 	}
-	for _, c := range containers {
-		switch GroupOf(&c.Status) {
-		case GroupRunning:
-			view.Counts.Running++
-		case GroupStopped:
-			view.Counts.Stopped++
-		case GroupFailed:
-			view.Counts.Failed++
+	view.Counts = make(Counts)
+	statuses := appstatus.NewReader(tx, s.cfg.Hosts)
+	for i := range containers {
+		status, err := statuses.OfContainer(&containers[i])
+		if err != nil {
+			return View{}, err
 		}
+		view.Counts[status]++
 	}
 	return view, nil
 }

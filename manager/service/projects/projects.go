@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"kiosc/cluster/state"
+	"kiosc/manager/service/apps/appstatus"
 	"kiosc/manager/service/timeline"
 )
 
@@ -16,6 +17,7 @@ import (
 type Config struct {
 	Store    *state.Store
 	Timeline *timeline.Timeline
+	Hosts    appstatus.Hosts // optional
 	// CreatesHere says that people may create projects here at all, and not only at an upstream site.
 	CreatesHere bool
 	// FilesOff says that projects have no small files.

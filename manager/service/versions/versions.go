@@ -28,6 +28,7 @@ import (
 	"kiosc/manager/control/bundlestore"
 	"kiosc/manager/control/operation"
 	"kiosc/manager/service/apps"
+	"kiosc/manager/service/apps/appstatus"
 	"kiosc/manager/service/files"
 	"kiosc/manager/service/timeline"
 	"kiosc/manager/service/volumes"
@@ -103,13 +104,15 @@ type View struct {
 	Public bool
 	Check  state.VersionCheck
 	Damage state.Damage
+	// AppStatus is empty if the version is withdrawn.
+	AppStatus appstatus.Status
 }
 
 // Path is the version's permanent URL path.
 func (v *View) Path() string { return Path(v.ID) }
 
 // viewOf does not check that the actor may view the version.
-func viewOf(tx *state.Tx, damages *state.DamageCheck, a auth.Actor, id string) (View, error) {
+func (s *Service) viewOf(tx *state.Tx, damages *state.DamageCheck, a auth.Actor, id string) (View, error) {
 	t, withdrawn, err := tx.Tombstone(id)
 	if err != nil || withdrawn {
 		return View{ID: t.ID, Project: t.Project, App: t.Of, Name: t.Name, Title: t.Title, Revision: t.Revision,
@@ -125,7 +128,8 @@ func viewOf(tx *state.Tx, damages *state.DamageCheck, a auth.Actor, id string) (
 	_, public, publicErr := tx.PublicLink(id)
 	check, err := tx.VersionCheck(id)
 	damage, damageErr := damages.Of(&c)
-	if err := errors.Join(revisionErr, publicErr, err, damageErr); err != nil {
+	status, statusErr := s.cfg.Apps.StatusReader(tx).OfContainer(&c)
+	if err := errors.Join(revisionErr, publicErr, err, damageErr, statusErr); err != nil {
 		return View{}, err
 	}
 	if a.Check(tx, c.Project, auth.ViewLogs) != nil {
@@ -133,12 +137,13 @@ func viewOf(tx *state.Tx, damages *state.DamageCheck, a auth.Actor, id string) (
 	}
 	contents, err := contentsOf(tx, &c, r.Dependencies)
 	v := c.Version
-	return View{c.ID, c.Project, v.Of, v.Name, v.Title, v.Revision, v.At, c, contents, nil, public, check, damage}, err
+	return View{c.ID, c.Project, v.Of, v.Name, v.Title, v.Revision, v.At, c, contents, nil, public, check, damage,
+		status}, err
 }
 
 // viewFor returns a version for an actor with a right in its project.
-func viewFor(tx *state.Tx, a auth.Actor, id string, right auth.Right) (View, error) {
-	v, err := viewOf(tx, tx.DamageCheck(), a, id)
+func (s *Service) viewFor(tx *state.Tx, a auth.Actor, id string, right auth.Right) (View, error) {
+	v, err := s.viewOf(tx, tx.DamageCheck(), a, id)
 	if err != nil {
 		return View{}, err
 	}
@@ -154,7 +159,7 @@ func viewFor(tx *state.Tx, a auth.Actor, id string, right auth.Right) (View, err
 // Get returns a version by its ID.
 func (s *Service) Get(a auth.Actor, id string) (v View, err error) {
 	err = s.store.View(func(tx *state.Tx) error {
-		v, err = viewFor(tx, a, id, auth.ViewContainer)
+		v, err = s.viewFor(tx, a, id, auth.ViewContainer)
 		return err
 	})
 	return v, err
@@ -165,7 +170,7 @@ func (s *Service) List(a auth.Actor, app string) (list []View, err error) {
 	err = s.store.View(func(tx *state.Tx) error {
 		c, err := apps.ContainerFor(tx, a, app, auth.ViewContainer)
 		if err == nil {
-			list, err = viewsOf(tx, a, tx.VersionIDsOf(c.ID))
+			list, err = s.viewsOf(tx, a, tx.VersionIDsOf(c.ID))
 		}
 		return err
 	})
@@ -186,16 +191,16 @@ func (s *Service) ListIn(a auth.Actor, project string) (list []View, err error) 
 		for _, c := range containers {
 			ids = append(ids, c.ID)
 		}
-		list, err = viewsOf(tx, a, ids)
+		list, err = s.viewsOf(tx, a, ids)
 		return err
 	})
 	return list, err
 }
 
-func viewsOf(tx *state.Tx, a auth.Actor, ids []string) (list []View, err error) {
+func (s *Service) viewsOf(tx *state.Tx, a auth.Actor, ids []string) (list []View, err error) {
 	damages := tx.DamageCheck()
 	for _, id := range ids {
-		v, err := viewOf(tx, damages, a, id)
+		v, err := s.viewOf(tx, damages, a, id)
 		if err != nil {
 			return nil, err
 		}
@@ -209,7 +214,7 @@ func viewsOf(tx *state.Tx, a auth.Actor, ids []string) (list []View, err error) 
 // opens the version's URL. It does not wait for the Docker host.
 func (s *Service) Withdraw(ctx context.Context, a auth.Actor, id, reason string) (v View, err error) {
 	err = s.store.View(func(tx *state.Tx) error {
-		v, err = viewFor(tx, a, id, auth.WithdrawVersion)
+		v, err = s.viewFor(tx, a, id, auth.WithdrawVersion)
 		return err
 	})
 	if err != nil {

@@ -433,7 +433,7 @@ func TestVersion_StaysOutOfLists(t *testing.T) {
 	require.Len(t, gallery, 1)
 	project, err := s.Site.Service.Projects.Get(root, s.Project)
 	require.NoError(t, err)
-	require.Equal(t, 1, project.Counts.Running)
+	require.Equal(t, 1, project.Counts["running"])
 	found, _, err := s.Site.Service.Search.Find(root, "App")
 	require.NoError(t, err)
 	require.Contains(t, fmt.Sprint(found), s.app)

@@ -8,6 +8,7 @@ interface Hit {
   about: string;
   project: string;
   href: string;
+  status?: string;
 }
 
 const pause = 100; // ms without a key before the server is asked
@@ -108,7 +109,8 @@ function optionOf(hit: Hit, i: number): HTMLElement {
   title.textContent = hit.title;
   const about = document.createElement("span");
   about.className = "small text-body-secondary";
-  about.textContent = [hit.type, hit.project && say("in %s", hit.project), hit.about].filter(Boolean).join(" · ");
+  about.textContent = [hit.type, hit.status, hit.project && say("in %s", hit.project), hit.about]
+    .filter(Boolean).join(" · ");
   link.append(title, about);
   option.append(link);
   return option;

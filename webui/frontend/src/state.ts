@@ -26,6 +26,8 @@ export interface LiveState {
   primary?: string;
   // After a failed deployment, "Deploy new code" precedes "Open" or replaces it.
   redeploy?: "first" | "only";
+  // The number of running instances in words, if the app has a pool.
+  instances?: string;
   // The HTML of the blocked destinations, if there are any.
   blocked?: string;
   // The HTML of the active operations, if there are any.

@@ -1,0 +1,35 @@
+package apps
+
+import (
+	"kiosc/cluster/fault"
+	"kiosc/cluster/state"
+	"kiosc/manager/auth"
+	"kiosc/manager/service/apps/appstatus"
+)
+
+// StatusReader returns the reader with which other services get the same statuses as this one.
+func (s *Service) StatusReader(tx *state.Tx) *appstatus.Reader {
+	return appstatus.NewReader(tx, s.cfg.Hosts)
+}
+
+// Statuses returns the statuses of apps by ID. It omits apps that do not exist or that the actor may not view.
+func (s *Service) Statuses(a auth.Actor, ids []string) (map[string]appstatus.Status, error) {
+	all := make(map[string]appstatus.Status, len(ids))
+	err := s.store.View(func(tx *state.Tx) error {
+		statuses := s.StatusReader(tx)
+		for _, id := range ids {
+			w, err := workloadFor(tx, a, id, auth.ViewContainer)
+			if code := fault.CodeOf(err); err != nil && (code == fault.NotFound || code == fault.Forbidden) {
+				continue
+			}
+			if err != nil {
+				return err
+			}
+			if all[id], err = statuses.Of(new(w.Summary())); err != nil {
+				return err
+			}
+		}
+		return nil
+	})
+	return all, err
+}
