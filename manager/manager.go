@@ -250,7 +250,7 @@ func (m *Manager) assemble() error {
 			m.tasks.Told(from, msg)
 		}, Left: m.hub.Left})
 	m.cluster.Refuse(m.nodes.Refuse)
-	m.visits = visits.NewTracker(m.node, cfg.Logger)
+	m.visits = visits.NewTracker(m.node, m.store.LastAccessOf, cfg.Logger)
 	m.reads = visits.NewReads(m.node, m.store, cfg.Logger)
 	m.tasks = tasks.New(tasks.Config{Node: m.node, Operations: m.operations, Peers: m.peers,
 		Self: m.own.Credentials.Peer().NodeID, Schedules: cfg.Schedules, Settle: settle, Logger: cfg.Logger})

@@ -74,7 +74,7 @@ func (s *Server) serveAt(c *client, req *request, b body, at location, who Crede
 	}
 	s.counts.streams.Inc()
 	defer s.counts.streams.Dec()
-	target.Address = req.address
+	target.Address, target.PageLoad = req.address, who.Token == "" && req.isPageLoad()
 	s.accessed(target)
 	if target.Failover != nil {
 		target.Failover.Stay()

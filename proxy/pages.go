@@ -163,6 +163,18 @@ func (r *request) isNavigation() bool {
 	return strings.Contains(strings.ToLower(r.fields.list("Accept")), "text/html")
 }
 
+// isPageLoad is a stricter isNavigation that does not allocate, because it runs for every request to an app.
+func (r *request) isPageLoad() bool {
+	if r.method != http.MethodGet || !strings.Contains(r.fields.get("Accept"), "text/html") {
+		return false
+	}
+	mode := r.fields.get("Sec-Fetch-Mode")
+	if mode == "" { // without HTTPS; jQuery and htmx poll for HTML
+		return r.fields.get("Upgrade") == "" && r.fields.get("X-Requested-With") == "" && r.fields.get("Hx-Request") == ""
+	}
+	return mode == "navigate"
+}
+
 // denied is the answer to what the Gate said.
 func (s *Server) denied(req *request, at location, err error) *answer {
 	var d *Denial

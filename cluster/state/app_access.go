@@ -30,6 +30,8 @@ type Access struct {
 	From string `cbor:",omitempty"`
 	// Address is the client's IP address in the first request; optional.
 	Address string `cbor:",omitempty"`
+	// Page is nil unless a request was for a page. Only page loads count in the usage statistics.
+	Page *PageLoad `cbor:",omitempty"`
 }
 
 // AppsAccessed notes who has used which apps, as one manager has seen it over a while: an entry for each request would
@@ -50,7 +52,7 @@ func (c *AppsAccessed) apply(tx *Tx) (any, error) {
 		if !known {
 			continue
 		}
-		if err := errors.Join(tx.noteAccess(a, &cont), tx.noteReplica(a, &cont)); err != nil {
+		if err := errors.Join(tx.countVisit(a, &cont), tx.noteAccess(a, &cont), tx.noteReplica(a, &cont)); err != nil {
 			return nil, err
 		}
 	}
@@ -60,7 +62,7 @@ func (c *AppsAccessed) apply(tx *Tx) (any, error) {
 func (c *AppsAccessed) needs() (level FeatureLevel) {
 	for _, a := range c.Accesses {
 		switch {
-		case a.Address != "":
+		case a.Address != "", a.Page != nil:
 			return Level7
 		case a.From != "":
 			level = ReleaseA3110a68
@@ -152,5 +154,14 @@ func (tx *Tx) LastAccess(container string) (user string, last time.Time, err err
 // LastAccessOf is LastAccess of one user, by name.
 func (tx *Tx) LastAccessOf(container, user string) (time.Time, error) {
 	at, _, err := get[time.Time](tx, bucketAccesses, key(container, user))
+	return at, err
+}
+
+// LastAccessOf is Tx.LastAccessOf of the current state.
+func (s *Store) LastAccessOf(container, user string) (at time.Time, err error) {
+	err = s.View(func(tx *Tx) error {
+		at, err = tx.LastAccessOf(container, user)
+		return err
+	})
 	return at, err
 }

@@ -184,6 +184,7 @@ var commandTable = []commandRow{
 	row[VolumeWritten](310, 7, harmless),
 	row[AccessRequested](340, 7, harmless),
 	row[AccessDecided](341, 7),
+	row[StatisticsPruned](330, 7, harmless),
 }
 
 // trait is a set of optional properties of a command.

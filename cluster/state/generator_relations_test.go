@@ -114,6 +114,10 @@ func (g *generator) relateContainers(v any) {
 		c.Container, c.From, c.To = old.ID, old.Project, g.anyKey(bucketProjects)
 	case *ActionRequested:
 		c.Container = oneOf(g, c.Container, c.Container, g.instance().ID)
+	case *Access:
+		if g.tx.FeatureLevel() >= Level7 && !g.awkward {
+			c.Page = &PageLoad{At: g.now, Day: oneOf(g, "2026-01-01", "2026-01-02"), Midnight: g.now}
+		}
 	case *InstanceWanted:
 		if !g.awkward {
 			c.Values = nil

@@ -228,6 +228,7 @@ var samples = map[string]string{
 	"AdditionalEmails": "a@example.org|b@example.org",
 	"AllowList":        "127.0.0.0/8",
 	"ContentType":      "text/plain",
+	"Day":              "2026-01-01|2026-01-02|2026-01-03",
 	"Email":            "a@example.org|b@example.org|c@example.org|d@example.org",
 	"Host":             "registry.example.org",
 	"Hosts":            "node.labels.gpu == true",

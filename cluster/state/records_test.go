@@ -138,6 +138,8 @@ var recordTypes = map[string]any{
 	"sessions_of":                nil,
 	"snapshot_repositories":      SnapshotRepository{},
 	"snapshots":                  Snapshot{},
+	"statistics":                 DayCounts{},
+	"meta/statistics_since":      nil,
 	"subjects":                   nil,
 	"tasks":                      TaskRun{},
 	"template_titles":            nil,

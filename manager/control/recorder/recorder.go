@@ -11,6 +11,7 @@ import (
 	"log/slog"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 )
 
@@ -29,6 +30,8 @@ type Span[K comparable] struct {
 	Detail      string // what was noted with the first
 	First, Last time.Time
 	Repeated    bool // an earlier span of this key was reported
+	// Marked is the time of the latest call of Mark in the span, or zero.
+	Marked time.Time
 }
 
 // Config is what a Recorder works with.
@@ -44,6 +47,9 @@ type Config[K comparable] struct {
 	Every time.Duration
 	// Pause is the time without a note after which the next one counts as new; 0 for never.
 	Pause time.Duration
+	// MarkLead is optional. A new key is then reported within half of this time if it is marked, and otherwise not
+	// before this time. The state thus gets a mark before the notes that follow it on other managers.
+	MarkLead time.Duration
 	// Report makes up to Batch spans, the earliest first, part of the state.
 	Report func(ctx context.Context, batch []Span[K]) error
 	Batch  int
@@ -58,6 +64,8 @@ type Recorder[K comparable] struct {
 	of      map[K]*entry
 	owned   map[string]int
 	dropped int // notes that found no room
+
+	newMark atomic.Bool // a key that was never reported has a mark
 }
 
 // entry has zero times for what there isn't.
@@ -65,6 +73,7 @@ type entry struct {
 	detail   string
 	first    time.Time // of what wasn't reported yet
 	last     time.Time
+	marked   time.Time
 	reported time.Time // the last that the state knows of
 }
 
@@ -74,7 +83,12 @@ func New[K comparable](cfg Config[K]) *Recorder[K] {
 }
 
 // Note says that something happens now. It returns false if there is no space for the key.
-func (r *Recorder[K]) Note(key K, detail string) bool {
+func (r *Recorder[K]) Note(key K, detail string) bool { return r.note(key, detail, false) }
+
+// Mark is Note for an event whose time the span must keep.
+func (r *Recorder[K]) Mark(key K, detail string) bool { return r.note(key, detail, true) }
+
+func (r *Recorder[K]) note(key K, detail string, mark bool) bool {
 	now := time.Now()
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -91,7 +105,10 @@ func (r *Recorder[K]) Note(key K, detail string) bool {
 	if e.first.IsZero() {
 		e.first, e.detail = now, detail
 	}
-	e.last = now
+	if e.last = now; mark {
+		e.marked = now
+		r.newMark.CompareAndSwap(false, e.reported.IsZero())
+	}
 	return true
 }
 
@@ -119,8 +136,13 @@ func (r *Recorder[K]) Last(key K) time.Time {
 func (r *Recorder[K]) Run(ctx context.Context) error {
 	tick := time.NewTicker(r.cfg.Every)
 	defer tick.Stop()
+	marks := time.Tick(r.cfg.MarkLead / 2) // nil for 0
 	for {
 		select {
+		case <-marks:
+			if r.newMark.Swap(false) {
+				r.report(ctx, repeatAfter)
+			}
 		case <-tick.C:
 			r.report(ctx, repeatAfter)
 		case <-ctx.Done():
@@ -151,7 +173,7 @@ func (r *Recorder[K]) due(repeat time.Duration) (list []Span[K]) {
 		switch {
 		case r.isDue(e, repeat):
 			list = append(list, Span[K]{key, e.detail, e.first.UTC().Round(0), e.last.UTC().Round(0),
-				!e.reported.IsZero()})
+				!e.reported.IsZero(), e.marked.UTC().Round(0)})
 		case e.first.IsZero() && time.Since(e.last) >= forgetAfter:
 			delete(r.of, key)
 			r.countOwned(key, -1)
@@ -166,6 +188,9 @@ func (r *Recorder[K]) due(repeat time.Duration) (list []Span[K]) {
 }
 
 func (r *Recorder[K]) isDue(e *entry, repeat time.Duration) bool {
+	if repeat > 0 && e.reported.IsZero() && e.marked.IsZero() && time.Since(e.first) < r.cfg.MarkLead {
+		return false
+	}
 	return !e.first.IsZero() && (e.reported.IsZero() || time.Since(e.reported) >= repeat ||
 		r.cfg.Pause > 0 && e.first.Sub(e.reported) > r.cfg.Pause)
 }
@@ -177,6 +202,9 @@ func (r *Recorder[K]) settle(batch []Span[K]) {
 	for _, s := range batch {
 		e := r.of[s.Key]
 		e.reported, e.first = s.Last, time.Time{}
+		if e.marked.Equal(s.Marked) {
+			e.marked = time.Time{}
+		}
 		if e.last.After(s.Last) {
 			e.first = e.last
 		}

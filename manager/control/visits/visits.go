@@ -17,6 +17,8 @@ import (
 const (
 	// reportEvery is how soon the state hears of a new visit or failure.
 	reportEvery = 5 * time.Second
+	// pageLead lets a page load reach the state before its assets, which another manager may serve; see pageLoads.
+	pageLead = 2 * time.Second
 	// movesEvery is shorter than an agent's restart, after which a user would return to the former replica.
 	movesEvery = 250 * time.Millisecond
 	// maxVisits bounds what is remembered, about 200 bytes each.
@@ -40,38 +42,40 @@ type Tracker struct {
 type visit struct{ container, user, instance, from string }
 
 // NewTracker makes a Tracker that reports to node.
-func NewTracker(node Proposer, logger *slog.Logger) *Tracker {
-	reportVisits := func(ctx context.Context, batch []recorder.Span[visit]) error {
-		c := &state.AppsAccessed{}
-		for _, s := range batch {
-			c.Accesses = append(c.Accesses, state.Access{
-				Container: s.Key.container,
-				User:      s.Key.user,
-				First:     s.First,
-				Last:      s.Last,
-				Instance:  s.Key.instance,
-				From:      s.Key.from,
-				Address:   s.Detail,
-			})
+func NewTracker(node Proposer, stored LastAccess, logger *slog.Logger) *Tracker {
+	pages := pageLoads{stored: stored, of: make(map[visitor]history)}
+	reportVisits := func(ctx context.Context, batch []recorder.Span[visit]) (err error) {
+		c, histories := accessesOf(batch), make([]history, len(batch))
+		for i, s := range batch {
+			if histories[i], err = pages.describe(&c.Accesses[i], s.Marked); err != nil {
+				return err
+			}
 		}
-		_, err := node.Propose(ctx, c)
+		if _, err = node.Propose(ctx, c); err == nil {
+			pages.remember(c.Accesses, histories)
+		}
+		return err
+	}
+	reportMoves := func(ctx context.Context, batch []recorder.Span[visit]) error {
+		_, err := node.Propose(ctx, accessesOf(batch))
 		return err
 	}
 	return &Tracker{
 		visits: recorder.New(recorder.Config[visit]{
-			Of:     "app accesses",
-			Max:    maxVisits,
-			Every:  reportEvery,
-			Report: reportVisits,
-			Batch:  state.MaxAccesses,
-			Logger: logger,
+			Of:       "app accesses",
+			Max:      maxVisits,
+			Every:    reportEvery,
+			MarkLead: pageLead,
+			Report:   reportVisits,
+			Batch:    state.MaxAccesses,
+			Logger:   logger,
 		}),
 		moves: recorder.New(recorder.Config[visit]{
 			Of:     "moves between replicas",
 			Max:    maxVisits,
 			Every:  movesEvery,
 			Pause:  time.Nanosecond, // a move is never deferred
-			Report: reportVisits,
+			Report: reportMoves,
 			Batch:  state.MaxAccesses,
 			Logger: logger,
 		}),
@@ -102,19 +106,42 @@ func NewTracker(node Proposer, logger *slog.Logger) *Tracker {
 	}
 }
 
+func accessesOf(batch []recorder.Span[visit]) *state.AppsAccessed {
+	c := &state.AppsAccessed{}
+	for _, s := range batch {
+		c.Accesses = append(c.Accesses, state.Access{
+			Container: s.Key.container,
+			User:      s.Key.user,
+			First:     s.First,
+			Last:      s.Last,
+			Instance:  s.Key.instance,
+			From:      s.Key.from,
+			Address:   s.Detail,
+		})
+	}
+	return c
+}
+
 // Note says that a user uses an app now, and which replica of it; empty where it has none. Of those who review an app
 // nothing is noted.
-func (b *Tracker) Note(container, user, replica string) { b.NoteFrom(container, user, replica, "") }
+func (b *Tracker) Note(container, user, replica string) {
+	b.NoteFrom(container, user, replica, "", false)
+}
 
-// NoteFrom is Note with the client's IP address, which needs state.Level7. That of a public visitor is dropped.
-func (b *Tracker) NoteFrom(container, user, replica, address string) {
+// NoteFrom is Note with the client's IP address, and whether the request loads a page. Both need state.Level7. The
+// address of a public visitor is dropped.
+func (b *Tracker) NoteFrom(container, user, replica, address string, page bool) {
 	if state.CameForReview(user) {
 		return
 	}
 	if state.CameInPublic(user) {
 		address = ""
 	}
-	b.visits.Note(visit{container, user, replica, ""}, address)
+	if key := (visit{container, user, replica, ""}); page {
+		b.visits.Mark(key, address)
+	} else {
+		b.visits.Note(key, address)
+	}
 }
 
 // Moved records that a user was diverted to another replica.

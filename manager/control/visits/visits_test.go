@@ -49,7 +49,8 @@ func (n *node) Propose(_ context.Context, c state.Command) (any, error) {
 func with(t *testing.T, f func(n *node, b *visits.Tracker, stop func())) {
 	synctest.Test(t, func(t *testing.T) {
 		n := &node{}
-		b := visits.NewTracker(n, slog.New(slog.DiscardHandler))
+		b := visits.NewTracker(n, func(string, string) (never time.Time, err error) { return never, nil },
+			slog.New(slog.DiscardHandler))
 		ctx, cancel := context.WithCancel(t.Context())
 		done := make(chan struct{})
 		go func() {

@@ -15,9 +15,9 @@ func (g *Gateway) Accessed(t proxy.Target) {
 		g.storesAddresses.Store(g.hasReached(state.Level7))
 	}
 	if !g.storesAddresses.Load() {
-		t.Address = ""
+		t.Address, t.PageLoad = "", false
 	}
-	g.Visits.NoteFrom(t.Container, t.User, t.Replica, t.Address)
+	g.Visits.NoteFrom(t.Container, t.User, t.Replica, t.Address, t.PageLoad)
 }
 
 // noteDenial records that a user with an account may not open an app.
