@@ -24,7 +24,7 @@ const settle = 10 * time.Second
 // TaskNames are those of all periodic tasks. Some of them exist only with certain settings.
 var TaskNames = []string{"check", "drop-uploads", "prune-timeline", "sync", "stop-expired", "stop-inactive", "orphans",
 	"release-seats", archiveTask, ldapTask, upstream.SyncTask, backupTask, acme.TaskName, contentstore.CollectTask,
-	contentstore.VerifyTask, versioncheck.TaskName}
+	contentstore.VerifyTask, versioncheck.TaskName, "prune-statistics"}
 
 // periodic are the tasks that the leader does now and then. Settings may give each another schedule.
 func (m *Manager) periodic() []tasks.Task {
@@ -50,6 +50,9 @@ func (m *Manager) periodic() []tasks.Task {
 	prune := func(ctx context.Context) (msg.Text, error) {
 		return m.service.Timeline.Prune(ctx, m.now().Site.KeepTimeline)
 	}
+	pruneStatistics := func(ctx context.Context) (msg.Text, error) {
+		return m.service.Apps.PruneStatistics(ctx, m.now().Site.KeepStatistics)
+	}
 	return []tasks.Task{
 		{Name: "check", Schedule: "30s", Timeout: 30 * time.Second, Run: m.dispatcher.Check,
 			About: "Compares the Docker containers on each Docker host with the stored state, in case an event was " +
@@ -59,6 +62,9 @@ func (m *Manager) periodic() []tasks.Task {
 			About: "Deletes incomplete uploads of small files."},
 		{Name: "prune-timeline", Schedule: "23 2 * * *", Timeout: 10 * time.Minute, Run: m.nodes.IfClockRight(prune),
 			About: "Deletes timeline events that are older than the retention period."},
+		{Name: "prune-statistics", Schedule: "23 2 * * *", Timeout: 10 * time.Minute,
+			Run:   m.nodes.IfClockRight(pruneStatistics),
+			About: "Deletes usage statistics that are older than the retention period."},
 		{Name: "sync", Schedule: "1m", Run: controller.Sync,
 			About: "Retries the last action of instances that are not in their desired state, such as those that " +
 				"have exited."},

@@ -17,6 +17,7 @@ import (
 	"kiosc/cluster/wire"
 	"kiosc/deploy/testbed/simhost"
 	"kiosc/manager"
+	"kiosc/manager/client"
 	"kiosc/manager/service/sharing"
 )
 
@@ -154,6 +155,10 @@ func TestReview_NeitherSideLearnsWhoTheOtherIs(t *testing.T) {
 			require.Eventually(t, func() bool {
 				return strings.Contains(owner.viewsOf(app)["/containers/api/logs/"+app], "Accessing the app")
 			}, soon, 100*time.Millisecond)
+			var counted client.Statistics
+			n.api(token, "GET", "/containers/api/statistics/"+app, nil, &counted)
+			require.Equal(t, 1, counted.Series[0].Visits, "only the owner's visit counts")
+			require.Zero(t, counted.Series[0].AnonymousVisits)
 			for path, now := range owner.viewsOf(app) {
 				for _, trace := range []string{reviewerAddress, "link:reviewer"} {
 					require.NotContains(t, now, trace, path)

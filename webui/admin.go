@@ -58,6 +58,7 @@ var adminTabs = []adminTab{
 	{Group: "Access", Path: "public-versions", Label: "Public versions", Icon: "share"},
 	{Group: "Access", Path: "timeline", Label: "Timeline", Icon: "clock-history", Href: "/timeline/site"},
 	{Group: "Workloads", Path: "containers", Label: "Apps", Icon: "box"},
+	{Group: "Workloads", Path: "statistics", Label: "Usage statistics", Icon: "bar-chart"},
 	{Group: "Workloads", Path: "volumes", Label: "Volumes", Icon: "database"},
 	{Group: "Workloads", Path: "operations", Label: "Operations", Icon: "hourglass-split"},
 	{Group: "Workloads", Path: "not-in-kiosc", Label: "Unmanaged Docker containers", Icon: "question-square"},

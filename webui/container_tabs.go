@@ -35,6 +35,7 @@ func appTabs(page apps.PageView, id, here string) (tabs []appTab) {
 		{"Volumes", appVolumesPath, page.VolumesTab},
 		{"Revisions", revisionsPath, page.RevisionsTab},
 		{"Published versions", versionsPath, page.VersionsTab},
+		{"Statistics", statisticsPath, page.StatisticsTab},
 		{"Settings", appSettingsPath, page.ShowsInternals},
 	} {
 		if tab.shown || tab.path == here {

@@ -35,8 +35,8 @@ func settingsAfter(saved answer) string {
 func TestAppPage_TabsFollowTheRole(t *testing.T) {
 	eachInstanceMode(t, func(t *testing.T, s *testSite, id string) {
 		for user, want := range map[string][]string{
-			"contributor": {"detail", "logs", "instances", "volumes", "history", "versions", "settings"},
 			"guest":       {"detail", "versions"},
+			"contributor": {"detail", "logs", "instances", "volumes", "history", "versions", "statistics", "settings"},
 		} {
 			tabs := appTabs(s.get(user, "/containers/detail/"+id).body)
 			require.Len(t, tabs, len(want))

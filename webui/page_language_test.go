@@ -132,6 +132,7 @@ func TestGermanPagesHaveNoEnglish(t *testing.T) {
 		"/containers/update/" + fresh, "/containers/detail/" + fresh, "/containers/detail/" + running,
 		"/containers/logs/" + fresh, "/containers/settings/" + fresh, "/containers/volumes/" + fresh,
 		"/containers/instances/" + fresh, "/containers/packages/" + fresh,
+		"/containers/statistics/" + published, "/kioscadmin/overview/statistics?unused=true",
 		"/containers/detail/" + failed, "/containers/history/" + fresh, "/containers/delete/" + fresh,
 		"/containers/proxy/lobby/" + failed, "/containers/share/" + fresh, "/containers/links/create/" + fresh,
 		"/containers/picture/" + fresh, "/containers/registries/PROJECT", "/containers/images/PROJECT",

@@ -19,10 +19,6 @@ func (ui *UI) downloadTimeline(v *request, project string, f timeline.Filter, zo
 	if err != nil {
 		return err
 	}
-	v.Attachment("timeline.csv")
-	v.Set(fiber.HeaderContentType, "text/csv; charset=utf-8")
-	v.Response().AppendBodyString("\ufeff") // Excel reads UTF-8 only after a byte order mark
-	out := csv.NewWriter(v.Response().BodyWriter())
 	name := zone.String()
 	if zone == time.Local {
 		name = time.Now().Format("MST")
@@ -37,6 +33,15 @@ func (ui *UI) downloadTimeline(v *request, project string, f timeline.Filter, zo
 		rows = append(rows, []string{e.Time.In(zone).Format(time.DateTime), e.User, e.FullName, e.Via, e.Name,
 			e.Sentence(), string(e.Outcome()), strings.Join(later, "\n"), strings.Join(extraTexts(&e.Event), "\n")})
 	}
+	return sendCSV(v, "timeline.csv", rows)
+}
+
+// sendCSV sends rows as a download, with formulas disabled.
+func sendCSV(v *request, name string, rows [][]string) error {
+	v.Attachment(name)
+	v.Set(fiber.HeaderContentType, "text/csv; charset=utf-8")
+	v.Response().AppendBodyString("\ufeff") // Excel reads UTF-8 only after a byte order mark
+	out := csv.NewWriter(v.Response().BodyWriter())
 	for _, row := range rows {
 		for i := range row {
 			row[i] = formula.ReplaceAllString(row[i], "$1'$2")

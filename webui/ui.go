@@ -127,6 +127,7 @@ func (ui *UI) Register(app *fiber.App) {
 	ui.registerAppLogin(app)
 	ui.registerEvents(app)
 	ui.registerUsage(app)
+	ui.registerStatistics(app)
 	ui.registerCreate(app)
 	ui.registerTyping(app)
 	ui.registerTemplates(app)

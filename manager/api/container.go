@@ -60,6 +60,7 @@ func (a *API) registerContainers(app *fiber.App) {
 		get(about{summary: "Download a container's complete log", right: auth.ViewLogs, text: "text/plain",
 			query: append([]query{{"format", "string", "Output format: text, or jsonl for one JSON object per " +
 				"line."}}, logQueries...)})
+	a.registerStatistics(api)
 	a.route(api, "/stats/:container<guid>", containerMedia, reading(a.showUsage)).
 		get(about{summary: "Show a container's resource usage", right: auth.ViewContainer, out: client.UsageReport{}})
 	a.route(api, "/stats/project/:project<guid>", containerMedia, reading(a.showProjectUsage)).

@@ -80,6 +80,8 @@ func TestAnswersAreAsDescribed(t *testing.T) {
 		{"GET", "/containers/api/logs/{container}", c, ""},
 		{"GET", "/containers/api/logs/{container}", c + "?last=x", ""},
 		{"GET", "/containers/api/quota/{project}", s.Project, ""},
+		{"GET", "/containers/api/statistics/{container}", c, ""},
+		{"GET", "/containers/api/statistics/{container}", c + "?from=x", ""},
 		{"POST", "/containers/api/create/{project}", s.Project,
 			`{"title":"New","repository":"nginx","environment":{"A":[1]},"volumes":{"a":"/a"}}`},
 		{"POST", "/containers/api/create/{project}", s.Project, `{"title":""}`},

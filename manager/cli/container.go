@@ -19,7 +19,7 @@ func newContainer() *cobra.Command {
 	}
 	addCommands(cmd, userGroup, newContainerList(), newContainerShow(), newContainerCreate(), newContainerUpdate(),
 		newContainerLogs(), newContainerInstances(), newContainerHistory(), newContainerRollback(),
-		newContainerOpen(), newContainerMove(), newContainerDownload(), newContainerPackages())
+		newContainerOpen(), newContainerMove(), newContainerDownload(), newContainerPackages(), newContainerStatistics())
 	addCommands(cmd, userGroup, newContainerPublish(), newContainerVersions(), newContainerWithdraw())
 	addCommands(cmd, userGroup, newContainerExport(), newContainerImport())
 	addCommands(cmd, userGroup, newMakePublic(), newMakePrivate())

@@ -146,6 +146,8 @@ type Settings struct {
 	UnencryptedBackups site.BackupPolicy
 	// KeepTimeline is how long events of the timeline are kept; 0 for always.
 	KeepTimeline time.Duration
+	// KeepStatistics is how long usage statistics are kept; 0 for always.
+	KeepStatistics time.Duration
 	// LocalUsers says that the invited may make an account with a password of Kiosc's own, and that users with a
 	// password of the upstream site's own are taken over who are here.
 	LocalUsers bool

@@ -217,6 +217,7 @@ func fillForLayout(k *testbed.Kiosc, b *browser) []string {
 	b.visit("/containers/detail/" + running)
 	b.until("there are figures",
 		`document.querySelector("[data-plot=memory] [data-plot-value]").innerText.includes("iB")`)
+	b.visit("/containers/proxy/" + running + "/") // for the chart of visits
 	var last string
 	for i := range 12 {
 		last = k.Create(fmt.Sprintf("Marker gene explorer of the single-cell atlas, kidney %d", i), map[string]any{
@@ -247,7 +248,8 @@ func fillForLayout(k *testbed.Kiosc, b *browser) []string {
 		"/containers/proxy/" + project + "/", // the proxy's own error page
 		"/containers/create/" + project + "?blank=true",
 		"/containers/delete/" + last, "/containers/history/" + last, "/containers/picture/" + last,
-		"/containers/packages/" + last,
+		"/containers/packages/" + last, "/containers/statistics/" + running,
+		"/kioscadmin/overview/statistics?unused=true",
 		"/kioscadmin/data-mounts/update/reference-genomes", "/containers/versions/" + running,
 		"/containers/publish/" + running, "/containers/published/" + project, "/containers/detail/" + version,
 		"/containers/share/" + version, "/containers/withdraw/" + version, "/operations/detail/" + version,

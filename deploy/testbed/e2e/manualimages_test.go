@@ -11,6 +11,7 @@ import (
 	"image/png"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/chromedp/chromedp"
 	"github.com/stretchr/testify/require"
@@ -98,7 +99,10 @@ func TestManualImages(t *testing.T) {
 	owner.until("the dialog lists the link", `document.querySelector("dialog[open] .share-links")`)
 	owner.manualImage("share")
 
-	owner.visit("/containers/usage/" + atlas)
+	require.Eventually(t, func() bool {
+		return strings.Contains(k.CLI("app", "statistics", atlas, "--json"), `"peak_users": 3`)
+	}, stepTimeout, time.Second, "the visits are counted")
+	owner.visit("/containers/statistics/" + atlas + "?from=" + time.Now().AddDate(0, 0, -6).Format(time.DateOnly))
 	owner.manualImage("usage")
 }
 

@@ -3,6 +3,7 @@ package matrix_test
 import (
 	"archive/tar"
 	"bytes"
+	"slices"
 	"strings"
 
 	"github.com/google/uuid"
@@ -98,5 +99,26 @@ var bundleOperations = []operation{
 		},
 		rest:  []string{"GET /containers/api/packages/{deployed}"},
 		pages: []string{"GET /containers/packages/{deployed}"},
+	},
+	{
+		name:  "view usage statistics",
+		right: auth.ViewLogs,
+		sees:  auth.ViewContainer,
+		call: func(c *cell, a auth.Actor) error {
+			_, err := c.Service.Apps.Statistics(a, c.id("deployed"), "", "")
+			return err
+		},
+		rest:  []string{"GET /containers/api/statistics/{deployed}"},
+		pages: []string{"GET /containers/statistics/{deployed}", "GET /containers/statistics/{deployed}?format=csv"},
+	},
+	{
+		name:  "list the most used and the unused apps",
+		right: auth.Administer,
+		in:    once,
+		call: func(c *cell, a auth.Actor) error {
+			_, err := c.Service.Apps.Ranking(a, 30, true, slices.Clone)
+			return err
+		},
+		pages: []string{"GET /kioscadmin/overview/statistics"},
 	},
 }

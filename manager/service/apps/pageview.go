@@ -23,6 +23,8 @@ type PageView struct {
 	ShowsInternals bool
 	// ShowsPackages means that the Code tab has a page with the installed packages.
 	ShowsPackages bool
+	// StatisticsTab has the visits to an app or a published version.
+	StatisticsTab bool
 
 	LogsTab, CodeTab, InstancesTab, VolumesTab, RevisionsTab, VersionsTab bool
 
@@ -46,6 +48,7 @@ func (v *ContainerView) Page() PageView {
 
 		ShowsInternals: may[auth.ViewLogs],
 		ShowsPackages:  inspects && !frozen && settings.Installs(),
+		StatisticsTab:  inspects,
 
 		LogsTab:      may[auth.ViewLogs],
 		CodeTab:      inspects && settings.IsRuntime(),

@@ -24,7 +24,7 @@ func TestPage_FollowsModeAndRole(t *testing.T) {
 	}
 
 	want := apps.PageView{
-		ShowsDocker: true, ShowsHistory: true, ShowsInternals: true,
+		ShowsDocker: true, ShowsHistory: true, ShowsInternals: true, StatisticsTab: true,
 		LogsTab: true, InstancesTab: true, VolumesTab: true, RevisionsTab: true, VersionsTab: true,
 		CanShare: true, CanCopy: true, CanMakeTemplate: true, CanMove: true, CanEdit: true,
 	}
