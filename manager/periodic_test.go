@@ -85,7 +85,8 @@ func TestNothingEndsForItsAgeWhileClocksDiffer(t *testing.T) {
 	cfg := config(t, "m1")
 	cfg.Bootstrap = true
 	n := start(t, cfg)
-	for _, task := range []string{"drop-uploads", "prune-timeline", "prune-statistics", "stop-expired", "stop-inactive"} {
+	for _, task := range []string{"drop-uploads", "prune-timeline", "prune-statistics", "stop-expired",
+		"stop-inactive"} {
 		require.Empty(t, n.run(task).Last.Error, task)
 		require.Eventually(t, func() bool { // a word of long ago doesn't count
 			n.m.Told("m2", &wire.PeerStatus{Time: time.Now().Add(time.Hour)})

@@ -58,7 +58,7 @@ type Target struct {
 	Failover Failover
 	// Address is the client's, for Config.Accessed. Gates leave it to the Server.
 	Address string
-	// PageLoad says that a browser without an API token opens a page, for Config.Accessed. Gates leave it to the Server.
+	// PageLoad says that a browser without an API token opens a page. Gates leave it to the Server.
 	PageLoad bool
 	// Request is the one that a Dialer connects for, for logs. Gates leave it to the Server.
 	Request RequestID

@@ -170,7 +170,8 @@ func (r *request) isPageLoad() bool {
 	}
 	mode := r.fields.get("Sec-Fetch-Mode")
 	if mode == "" { // without HTTPS; jQuery and htmx poll for HTML
-		return r.fields.get("Upgrade") == "" && r.fields.get("X-Requested-With") == "" && r.fields.get("Hx-Request") == ""
+		return r.fields.get("Upgrade") == "" && r.fields.get("X-Requested-With") == "" &&
+			r.fields.get("Hx-Request") == ""
 	}
 	return mode == "navigate"
 }

@@ -171,7 +171,8 @@ func (c *Container) remove(tx *Tx) error {
 	tx.touch(TopicPending)
 	id, of := []byte(c.ID), key(c.ID, "")
 	if err := errors.Join(c.forgetVolumes(tx), tx.deleteInstance(c.ID), tx.delete(tx.layout().containers(), id),
-		tx.delete(bucketTitles, c.titleKey()), c.removeFormerInstances(tx), c.removeStatistics(tx), c.releaseVersions(tx),
+		tx.delete(bucketTitles, c.titleKey()), c.removeFormerInstances(tx), c.removeStatistics(tx),
+		c.releaseVersions(tx),
 		tx.dropQueue(c.ID, func(waiting) bool { return true }), tx.clear(bucketAccesses, of),
 		tx.clear(bucketFavourites, of), tx.clear(bucketFailures, of), tx.clear(bucketRevisions, of),
 		tx.delete(bucketPictures, id), tx.removeLinks(c.ID), tx.delete(bucketBusy, id), tx.delete(bucketFailed, id),

@@ -83,7 +83,10 @@ func inCluster(t *testing.T, f func(*testing.T, *cluster)) {
 		for _, command := range []state.Command{
 			&state.FeatureLevelReached{Level: state.KnownLevel},
 			&state.UserCreated{User: state.User{ID: "u1", Name: "ana", Active: true}},
-			&state.ProjectCreated{Owner: "u1", Project: state.Project{ID: "p1", Title: "Mice", Type: state.TypeProject}},
+			&state.ProjectCreated{
+				Owner:   "u1",
+				Project: state.Project{ID: "p1", Title: "Mice", Type: state.TypeProject},
+			},
 			&state.ContainerCreated{Container: state.FlatContainer{ID: "c1", Project: "p1", Spec: app}},
 		} {
 			_, err := c.Propose(t.Context(), command)
