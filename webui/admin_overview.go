@@ -152,6 +152,10 @@ func failuresOf(all []*apps.Entry) (failed, updates []*apps.Entry) {
 }
 
 func failureText(c *apps.ContainerView) msg.Text {
+	if c.InstanceFailed {
+		return msg.New("An instance of %s / %s failed. %s", c.ProjectTitle, c.Spec().Title,
+			state.Summarize(c.Rollout.Reason))
+	}
 	if c.AppStatus != appstatus.Failed {
 		return msg.New("The deployment of %s / %s failed. %s", c.ProjectTitle, c.Spec().Title,
 			state.Summarize(c.Rollout.Reason))

@@ -85,3 +85,18 @@ func TestStatus_FollowsTheReplicas(t *testing.T) {
 	list(id, "failed")
 	header.until("state", `"state_shown":"failed"`)
 }
+
+func TestStatus_CrashedReplicaIsNoFailedDeployment(t *testing.T) {
+	s := newSite(t)
+	id := s.Container("Atlas")
+	s.ReportExit(s.RunReplicas(id, 2)[0], 137)
+	for page, text := range map[string]string{
+		"/apps/?view=tiles":        "An instance failed",
+		"/containers/detail/" + id: "An instance failed",
+		"/kioscadmin/overview":     "An instance of Mice / Atlas failed.",
+	} {
+		body := s.get("root", page).body
+		assert.Contains(t, body, text, page)
+		assert.NotRegexp(t, "Deployment failed|The deployment of", body, page)
+	}
+}

@@ -137,6 +137,8 @@ func (ui *UI) problemOf(a auth.Actor, view apps.ContainerView) (p *problem, err 
 	}
 	switch {
 	case p.Cause != "":
+	case view.InstanceFailed:
+		p.Cause = "An instance failed"
 	case view.Status().State == state.Running && view.AppStatus != appstatus.Failed:
 		p.Cause = "Deployment failed"
 	case view.Status().State == state.Exited:

@@ -142,6 +142,8 @@ func stateWarning(view apps.ContainerView) (label msg.Text) {
 	case view.Rollout.Port != nil:
 		label, _ = view.Rollout.Port.Diagnosis()
 	case view.AppStatus == appstatus.Failed: // the status says it
+	case view.InstanceFailed && view.Rights[auth.ViewLogs]:
+		label = "An instance failed"
 	case view.Status().State == state.Running && view.Rollout.Deployment && view.Rights[auth.ViewLogs]:
 		label = "Deployment failed"
 	case view.Status().State == state.Running && view.Rollout.Outcome == state.OutcomeFailed &&

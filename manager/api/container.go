@@ -246,6 +246,7 @@ func readinessOf(v apps.ContainerView) client.Readiness {
 		Step:        orNull(v.Step.String()),
 
 		HostUnreachable: v.Unreachable,
+		InstanceFailed:  v.InstanceFailed,
 	}
 	if v.Status().State == state.Running {
 		out.Ready = new(!v.Rollout.Starting && v.Instance.Closed == nil && !v.Unreachable)

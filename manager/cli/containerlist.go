@@ -94,8 +94,11 @@ func statusText(status string, r client.Readiness) string {
 	default:
 		shown = status
 	}
+	serves := shown == "running" || strings.Contains(shown, "suspended")
 	switch {
-	case (shown == "running" || strings.Contains(shown, "suspended")) && orEmpty(r.Outcome) == client.OutcomeFailed:
+	case serves && r.InstanceFailed:
+		return shown + " (instance failed)"
+	case serves && orEmpty(r.Outcome) == client.OutcomeFailed:
 		return shown + " (deployment failed)"
 	case shown == "starting" && r.PortProblem != nil:
 		return "starting (check the port)"

@@ -28,6 +28,12 @@ func TestStatus_TablesAndRESTAgree(t *testing.T) {
 	}
 }
 
+func TestStatus_CrashedReplicaIsNoFailedDeployment(t *testing.T) {
+	s := newSite(t)
+	s.ReportExit(s.RunReplicas(s.Container("Atlas"), 2)[0], 137)
+	assert.Contains(t, s.ok("app", "ls"), "running (instance failed)")
+}
+
 func TestStatus_OlderManager(t *testing.T) {
 	const id = "0b4cb5d2-6f0e-4d4f-9d6e-0f0a3c1b7a55"
 	for want, response := range map[string]map[string]any{

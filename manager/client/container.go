@@ -72,6 +72,8 @@ type Readiness struct {
 	Step *string `json:"step"`
 	// HostUnreachable is true if the state is running, but no Docker host of the app responds.
 	HostUnreachable bool `json:"host_unreachable"`
+	// InstanceFailed is true if Outcome is failed because of some instances, while others serve the current settings.
+	InstanceFailed bool `json:"instance_failed,omitempty"`
 }
 
 // The values of Readiness.Outcome.

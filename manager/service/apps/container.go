@@ -51,6 +51,8 @@ type ContainerView struct {
 	Unreachable bool
 	// RestartFailed means that the instance still runs with its previous settings and image.
 	RestartFailed bool
+	// InstanceFailed means that Rollout has failed because of some instances, while others serve the current settings.
+	InstanceFailed bool
 	// Rights are what the actor may do in the project, and one map for all of its containers; Allowed are the actions
 	// that the state allows besides.
 	Rights  map[auth.Right]bool
@@ -212,6 +214,7 @@ func (s *Service) view(tx *state.Tx, in standing, c state.Workload) (v Container
 		v.Allowed[action] = c.Allowed(action) && !c.AwaitsTrial(action) && v.Rights[auth.RightFor(action)]
 	}
 	v.Rollout = state.RolloutOf(&c, pool)
+	v.InstanceFailed = instanceFailed(&c, pool, v.Rollout)
 	v.Rollout.Starting = v.Rollout.Starting && !v.Unreachable
 	if !v.Rights[auth.ViewLogs] && !c.Instance.ShowsDiskStop() {
 		v.Status().Reason = "" // it may tell what the log does

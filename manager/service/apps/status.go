@@ -33,3 +33,23 @@ func (s *Service) Statuses(a auth.Actor, ids []string) (map[string]appstatus.Sta
 	})
 	return all, err
 }
+
+// instanceFailed distinguishes a crashed replica from a failed update, after which outdated instances still serve.
+func instanceFailed(w *state.Workload, pool []state.Instance, r state.Rollout) bool {
+	if r.Outcome != state.OutcomeFailed || r.Deployment {
+		return false
+	}
+	serves, failed := false, false
+	for i := range pool {
+		switch in := &pool[i]; {
+		case in.Status.Action == state.Delete:
+		case in.Serves() && in.Round != w.Container.Round:
+			return false
+		case in.Serves():
+			serves = true
+		case in.Status.Differs() || in.Status.Starting() && in.Status.Retries > 0:
+			failed = true
+		}
+	}
+	return serves && failed
+}
