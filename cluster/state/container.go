@@ -121,7 +121,8 @@ func (c *ContainerCreated) apply(tx *Tx) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	err = errors.Join(cont.addRevision(tx, Revision{User: c.User, Via: c.Via, Time: cont.ModifiedAt}), cont.insert(tx))
+	err = errors.Join(cont.addRevision(tx, Revision{User: c.User, Via: c.Via, Time: cont.ModifiedAt}), cont.insert(tx),
+		cont.watchByDefault(tx, c.User))
 	if err == nil && c.Deploy && tx.FeatureLevel() >= ReleaseA3110a68 {
 		cont.Deployment = Deployment{Number: 1, User: c.User, At: cont.CreatedAt}
 		err = cont.beginTrial(tx, &cont.Spec, c.User, cont.CreatedAt)
@@ -178,7 +179,7 @@ func (c *Container) remove(tx *Tx) error {
 		tx.delete(bucketPictures, id), tx.removeLinks(c.ID), tx.delete(bucketBusy, id), tx.delete(bucketFailed, id),
 		tx.delete(bucketDeployments, id), tx.delete(bucketLeaving, id), tx.forgetBlocked(c.Project, c.ID),
 		tx.delete(bucketVersionChecks, id), tx.clear(bucketDrafts, key(c.Project, c.ID, "")),
-		tx.removeLog(c.ID)); err != nil {
+		tx.clear(bucketWatchers, of), tx.delete(bucketOutages, id), tx.removeLog(c.ID)); err != nil {
 		return err
 	}
 	return tx.removeIfEmptied(c.Project)

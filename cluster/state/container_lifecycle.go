@@ -61,6 +61,11 @@ func (c *ActionScheduled) apply(tx *Tx) (any, error) {
 	if c.Action == Delete && t.unplaced() {
 		return true, errors.Join(t.remove(tx), tx.reconcile(w.Container.ID, c.At))
 	}
+	if c.Silent && !w.IsPool() {
+		if err := w.Instance.noticeCrash(tx, notResponding, c.At); err != nil {
+			return false, err
+		}
+	}
 	last := s.Action
 	if c.Action == Restart && !w.InPool() && w.Instance.Superseded() {
 		t.goal(Restart, "", c.At) // it only takes over the revision that its stand-in already runs

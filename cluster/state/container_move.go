@@ -61,7 +61,7 @@ func (c *ContainerMoved) apply(tx *Tx) (any, error) {
 	line := LogEntry{Time: c.Time, Level: Info, User: c.User, Process: ProcessObject, Text: "Moved to another project"}
 	err = errors.Join(tx.delete(bucketTitles, key(c.From, cont.Spec.Title)),
 		tx.putRaw(bucketTitles, key(c.To, cont.Spec.Title), []byte(cont.ID)), tx.removeLinks(cont.ID),
-		tx.forgetBlocked(c.From, cont.ID),
+		tx.forgetBlocked(c.From, cont.ID), cont.dropFormerWatchers(tx),
 		tx.clear(bucketAccesses, key(cont.ID, "")), cont.log(tx, line), cont.save(tx), tx.record(c.Arrival))
 	return cont, err
 }

@@ -206,6 +206,9 @@ func (c *ContainerUpdated) store(tx *Tx, before, cont *Container, restart bool, 
 	text := "Updated"
 	if c.Deploy {
 		text = "Deployed"
+		if err := cont.watchByDefault(tx, c.User); err != nil {
+			return err
+		}
 	}
 	if c.Restores != 0 {
 		text = "Rolled back to revision " + strconv.FormatUint(c.Restores, 10)

@@ -83,7 +83,7 @@ func (c *FeatureLevelReached) apply(tx *Tx) (any, error) {
 		}
 	}
 	if before < Level7 {
-		if err := tx.openReviews(); err != nil {
+		if err := errors.Join(tx.openReviews(), tx.watchExistingApps()); err != nil {
 			return nil, err
 		}
 	}

@@ -23,6 +23,28 @@ func (g *generator) relate(v any) {
 	g.relateSnapshots(v)
 	g.relateVersionAccess(v)
 	g.relateEgress(v)
+	g.relateWatching(v)
+}
+
+func (g *generator) relateWatching(v any) {
+	switch c := v.(type) {
+	case *ContainerCreated: // the creator watches the app, so that its failures are outages
+		owner, _, err := g.tx.OwnerOf(c.Container.Project)
+		require.NoError(g.t, err)
+		u, _, err := g.tx.User(owner.User)
+		require.NoError(g.t, err)
+		c.User = cmp.Or(u.Name, c.User)
+	case *OutageEnded:
+		o := anyRecord[Outage](g, bucketOutages)
+		progress, _, err := g.tx.ProgressOf(o, c.At)
+		require.NoError(g.t, err)
+		c.Container, c.Failures, c.Recovered = o.Container, o.Failures, progress == OutageUp
+	case *EmailConfirmed:
+		c.User = g.anyKey(bucketEmailClaims)
+		claim, err := g.tx.EmailClaimOf(c.User)
+		require.NoError(g.t, err)
+		c.Hash = claim.Hash
+	}
 }
 
 func (g *generator) relateEgress(v any) {

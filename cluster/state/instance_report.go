@@ -131,8 +131,8 @@ func (c *ContainerReported) apply(tx *Tx) (any, error) {
 		if err := endAction(tx, &in, status, c.Time); err != nil {
 			return nil, err
 		}
-		if in.Spec.MaxRetries == 0 && in.Status.Differs() {
-			if err := in.noticeFailure(tx, c.Time); err != nil {
+		if in.Status.Differs() {
+			if err := in.noticeExit(tx, c.Time); err != nil {
 				return nil, err
 			}
 		}
@@ -183,8 +183,8 @@ func (c *ContainerReported) applyObserved(tx *Tx, in *Instance) error {
 			return err
 		}
 	}
-	if in.Spec.MaxRetries == 0 && in.Status.Differs() && !differed {
-		if err := in.noticeFailure(tx, c.Time); err != nil {
+	if in.Status.Differs() && !differed {
+		if err := in.noticeExit(tx, c.Time); err != nil {
 			return err
 		}
 	}

@@ -262,7 +262,8 @@ func (in invariants) noOrphans() {
 		"projects": {bucketTitles, bucketRoles, bucketGroupRoles, bucketInvites, bucketRegistries, bucketFileNames,
 			bucketEgress, bucketBlocked, bucketAccessRequests},
 		string(in.tx.layout().containers()): {bucketPools, bucketRevisions, bucketLinks, bucketSeats, bucketQueue,
-			bucketFavourites, bucketPictures, bucketAccesses, bucketVersionNames, bucketVersionChecks},
+			bucketFavourites, bucketPictures, bucketAccesses, bucketVersionNames, bucketVersionChecks, bucketWatchers,
+			bucketOutages},
 		"log_meta": {bucketLogs},
 	} {
 		for _, bucket := range children {

@@ -227,7 +227,7 @@ func (c *NodeHealthChanged) apply(tx *Tx) (any, error) {
 		return nil, nil
 	}
 	n.Health, n.HealthAt = c.Health, c.At
-	return nil, n.save(tx)
+	return nil, errors.Join(n.save(tx), n.noticeDown(tx, c.At))
 }
 
 // NodeAvailabilitySet is what operators want of a Docker host from here on. Applied, it returns the Node.

@@ -70,6 +70,8 @@ type Notice struct {
 	Until    time.Time `cbor:",omitzero"`
 	// Volume is the volume that the notice is about, from feature level 6.
 	Volume VolumeRef `cbor:",omitzero" json:"-"`
+	// Watched means that the app's watchers are among the recipients. They need no permission to read its log.
+	Watched bool `cbor:",omitempty" json:"-"`
 	// Read says that the user has seen it.
 	Read bool
 	// ReasonMsg is Reason for translation; see msg.Stored.
@@ -134,8 +136,8 @@ func (tx *Tx) dropOldest(user string, prefix []byte) error {
 }
 
 // notifyProject gives a notice to all who get those of its project: its owner and delegates, though not those of the
-// categories above, and everybody who has chosen to.
-func (tx *Tx) notifyProject(n Notice) error {
+// categories above, and everybody who has chosen to. The users in also get it in any case.
+func (tx *Tx) notifyProject(n Notice, also ...string) error {
 	getting := make(map[string]bool)
 	prefix := key(n.Project, "")
 	roles, err := tx.RolesOf(n.Project)
@@ -154,6 +156,9 @@ func (tx *Tx) notifyProject(n Notice) error {
 		}))
 	if err != nil {
 		return err
+	}
+	for _, user := range also {
+		getting[user] = true
 	}
 	maps.DeleteFunc(getting, func(_ string, gets bool) bool { return !gets })
 	return tx.notify(n, slices.Sorted(maps.Keys(getting)))

@@ -14,8 +14,10 @@ var bucketFailed = bucket("notice_failed") // container id → time.Time
 // failureNotices is how long after a notice of failed instances the next one of the same container is given.
 const failureNotices = 24 * time.Hour
 
+const notResponding msg.Text = "The app is running but does not respond at its heartbeat URL."
+
 // noticeFailure gives notice of a container that should run, doesn't, and is not started again. Of one whose instances
-// fail, one notice a day is enough.
+// fail, one notice a day is enough. Watchers get it if it is the first of an outage.
 func (in *Instance) noticeFailure(tx *Tx, at time.Time) error {
 	if tx.FeatureLevel() < Release090 || in.Trial || !slices.Contains(startLike, in.Status.Action) {
 		return nil
@@ -23,17 +25,22 @@ func (in *Instance) noticeFailure(tx *Tx, at time.Time) error {
 	if checked, err := in.onTrial(tx); err != nil || checked {
 		return err
 	}
+	watchers, err := in.countFailure(tx, at)
+	if err != nil {
+		return err
+	}
+	repeated := false
 	if in.InPool() {
 		last, _, err := get[time.Time](tx, bucketFailed, []byte(in.Container))
-		if err != nil || at.Sub(last) < failureNotices {
-			return err
+		if repeated = at.Sub(last) < failureNotices; err == nil && !repeated {
+			err = tx.put(bucketFailed, []byte(in.Container), at)
 		}
-		if err := tx.put(bucketFailed, []byte(in.Container), at); err != nil {
+		if err != nil || repeated && len(watchers) == 0 {
 			return err
 		}
 	}
 	n := in.notice(NoticeAppFailed, msg.Stored(in.Status.Reason, in.Status.ReasonMsg), at)
-	n.Retries = in.Status.Retries
+	n.Retries, n.Watched = in.Status.Retries, len(watchers) > 0
 	if in.Spec.SeatsPerInstance() > 0 && tx.FeatureLevel() >= ReleaseA3110a68 {
 		user, err := tx.VisitorOf(in)
 		if err != nil {
@@ -42,11 +49,13 @@ func (in *Instance) noticeFailure(tx *Tx, at time.Time) error {
 		n.Instance, n.Visitor = in.ID, user.Name
 	}
 	if in.Hangs() {
-		reason := cmp.Or(msg.Stored(n.Reason, n.ReasonMsg),
-			tx.storedText("The app is running but does not respond at its heartbeat URL."))
+		reason := cmp.Or(msg.Stored(n.Reason, n.ReasonMsg), tx.storedText(notResponding))
 		n.Reason, n.ReasonMsg = reason.String(), reason
 	}
-	return tx.notifyProject(n)
+	if repeated {
+		return tx.notify(n, watchers)
+	}
+	return tx.notifyProject(n, watchers...)
 }
 
 // notice begins a notice about the container.

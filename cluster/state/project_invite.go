@@ -172,6 +172,9 @@ func (c *InviteAccepted) apply(tx *Tx) (any, error) {
 		if _, err := (&UserCreated{User: *c.NewUser}).apply(tx); err != nil {
 			return nil, err
 		}
+		if err := tx.keepInvitedAddress(c.NewUser, &i); err != nil {
+			return nil, err
+		}
 	}
 	role, err := tx.RoleOf(i.Project, c.User)
 	if err != nil {

@@ -150,6 +150,11 @@ func (c *UserChanged) apply(tx *Tx) (any, error) {
 	if err := tx.keepASuperuser(&old, &u); err != nil {
 		return nil, err
 	}
+	if u.Email != old.Email {
+		if err := tx.dropEmailClaim(u.ID); err != nil {
+			return nil, err
+		}
+	}
 	if c.PasswordHash != nil || !u.Active {
 		if err := tx.forgetSessions(u.ID, c.Keep); err != nil {
 			return nil, err

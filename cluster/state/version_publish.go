@@ -116,7 +116,8 @@ func (c *VersionPublished) apply(tx *Tx) (any, error) {
 	}
 	revision := Revision{Resolved: c.Image, Dependencies: c.Dependencies, User: v.User, Via: c.Via, Time: v.At}
 	line := LogEntry{Time: v.At, Level: Info, User: v.User, Process: ProcessObject, Text: withVia("Published", c.Via)}
-	err := errors.Join(cont.log(tx, line), cont.addRevision(tx, revision), cont.insert(tx))
+	err := errors.Join(cont.log(tx, line), cont.addRevision(tx, revision), cont.insert(tx),
+		cont.watchByDefault(tx, v.User))
 	return cont, err
 }
 
