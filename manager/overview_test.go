@@ -18,6 +18,7 @@ func TestOverview_MissingBackupsAndTLS(t *testing.T) {
 		b.send("POST", siteURL+"/login/", url.Values{"username": {"admin"}, "password": {password}})
 		_, body := b.send("GET", siteURL+"/kioscadmin/overview", nil)
 		require.Contains(t, body, "This site does not use TLS")
+		require.Contains(t, body, "This site has no mail server")
 		require.NotContains(t, body, "No problems found")
 		return body
 	}

@@ -15,6 +15,7 @@ func (ui *UI) registerAccount(app *fiber.App) {
 	app.Get("/account/", ui.page(ui.account))
 	app.Post("/account/password", ui.page(ui.changePassword))
 	app.Post("/account/language", ui.page(ui.setLanguage))
+	app.Post("/account/email", ui.page(ui.setEmail))
 	app.Post("/account/logout-everywhere", ui.page(ui.logoutEverywhere))
 	app.Get("/account/:action", ui.page(ui.buttonOn("/account/")))
 }
@@ -27,6 +28,7 @@ type accountPage struct {
 	Elsewhere        msg.Text
 	Old, New, Repeat field
 	Speaks           field
+	Mail             emailPanel
 	Error            msg.Text
 }
 
@@ -35,14 +37,16 @@ var accountTemplate = parse("account.html")
 // Render writes the page.
 func (p accountPage) Render(w io.Writer) error { return accountTemplate.Execute(w, p) }
 
-func (ui *UI) accountPage(v *request) accountPage {
+func (ui *UI) accountPage(v *request) (accountPage, error) {
+	mail, err := ui.emailPanel(v)
 	return accountPage{frame: ui.frame(v, "Account"), FullName: v.Actor.User.FullName, Email: v.Actor.User.Email,
 		Superuser: v.Actor.User.Superuser, Elsewhere: ui.svc.People.PasswordElsewhere(v.Actor.User),
+		Mail:   mail,
 		Speaks: languageField(v.Actor.User.Language),
 		Old:    field{Name: "old_password", Label: "Current password", Kind: "password", Required: true},
 		New: field{Name: "new_password", Label: "New password", Kind: "password", Required: true,
 			Help: "At least 8 characters; changing it logs you out everywhere else."},
-		Repeat: field{Name: "repeat_password", Label: "Repeat new password", Kind: "password", Required: true}}
+		Repeat: field{Name: "repeat_password", Label: "Repeat new password", Kind: "password", Required: true}}, err
 }
 
 func languageField(setting string) field {
@@ -61,7 +65,10 @@ func (ui *UI) setLanguage(v *request) error {
 		if !show {
 			return err
 		}
-		p := ui.accountPage(v)
+		p, err := ui.accountPage(v)
+		if err != nil {
+			return err
+		}
 		if p.Speaks.Errors = fields["language"]; p.Speaks.Errors == nil {
 			p.Speaks.Errors = []msg.Text{message}
 		}
@@ -70,15 +77,24 @@ func (ui *UI) setLanguage(v *request) error {
 	return v.Redirect("/account/")
 }
 
-func (ui *UI) account(v *request) error { return render(v.Ctx, fiber.StatusOK, ui.accountPage(v)) }
+func (ui *UI) account(v *request) error {
+	p, err := ui.accountPage(v)
+	if err != nil {
+		return err
+	}
+	return render(v.Ctx, fiber.StatusOK, p)
+}
 
 func (ui *UI) changePassword(v *request) error {
-	p := ui.accountPage(v)
+	p, err := ui.accountPage(v)
+	if err != nil {
+		return err
+	}
 	if v.FormValue("new_password") != v.FormValue("repeat_password") {
 		p.Repeat.Errors, p.Error = []msg.Text{"The passwords do not match."}, fault.CorrectFields
 		return render(v.Ctx, fiber.StatusBadRequest, p)
 	}
-	err := ui.svc.People.ChangePassword(v.UserContext(), v.Actor, v.Session, clientAddress(v.Ctx),
+	err = ui.svc.People.ChangePassword(v.UserContext(), v.Actor, v.Session, clientAddress(v.Ctx),
 		v.FormValue("old_password"), v.FormValue("new_password"))
 	if err != nil {
 		status, fields, message, show := formError(v.Ctx, err)

@@ -35,8 +35,10 @@ type noticesPage struct {
 	// New are the ids of those that are unread, with blanks between.
 	New string
 	// Mails says how they are sent.
-	Mails   msg.Text
-	CanTest bool
+	Mails msg.Text
+	// EmailProblem says why emails cannot arrive, if so.
+	EmailProblem msg.Text
+	CanTest      bool
 }
 
 var noticesTemplate = parse("notices.html")
@@ -57,6 +59,11 @@ func (ui *UI) notices(v *request) error {
 	for _, way := range mailWays {
 		if way.Value == string(mails) {
 			p.Mails = way.Label
+		}
+	}
+	if mails != state.MailsNever {
+		if p.EmailProblem, err = ui.emailProblem(v); err != nil {
+			return err
 		}
 	}
 	var unread []string
@@ -120,6 +127,9 @@ func (ui *UI) mailsForm(v *request) (p formPage, project string, err error) {
 			"moves to another Docker host. Other members can subscribe by choosing an option."
 		choice.Options = append([]option{{"", "use my default"}}, choice.Options...)
 		choice.Options = append(choice.Options, option{string(state.MailsOff), "mute this project"})
+	}
+	if p.Warning, err = ui.emailProblem(v); err != nil {
+		return p, "", err
 	}
 	mails, err := ui.svc.Notices.Mails(v.Actor, project)
 	choice.Value = string(mails)

@@ -50,7 +50,8 @@ func TestNotices(t *testing.T) {
 
 	require.Equal(t, http.StatusBadRequest, s.post("owner", "/notices/mails", "mails", "hourly").status)
 	require.Equal(t, http.StatusFound, s.post("owner", "/notices/mails", "mails", "daily").status)
-	require.Contains(t, s.get("owner", "/notices/").body, "Email: daily digest")
+	require.Contains(t, s.get("owner", "/notices/").body, "This site has no mail server")
+	require.Contains(t, s.get("owner", "/notices/mails").body, `<option value="daily" selected>`)
 	require.Equal(t, http.StatusFound, s.post("root", "/notices/test").status)
 	require.Contains(t, s.get("root", "/notices/").body, "An administrator sent this notification")
 }

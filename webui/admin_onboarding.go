@@ -91,7 +91,7 @@ func (ui *UI) firstSteps(a auth.Actor, status site.ClusterStatus,
 	return steps, nil
 }
 
-// setupGaps lists missing backups and TLS. Both can be deliberate, so they cause no notifications.
+// setupGaps lists missing backups, email and TLS. Each can be deliberate, so they cause no notifications.
 func (ui *UI) setupGaps(v *request, tasks []site.TaskStatus) (gaps []concern, err error) {
 	unprotected, err := ui.svc.Site.StoreGaps(v.Actor)
 	if err != nil {
@@ -103,6 +103,13 @@ func (ui *UI) setupGaps(v *request, tasks []site.TaskStatus) (gaps []concern, er
 	}
 	for _, gap := range append(unprotected, oldCommands...) {
 		gaps = append(gaps, concern{gap.Text, gap.Page})
+	}
+	delivery, err := ui.svc.Notices.Delivery(v.Actor)
+	if err != nil {
+		return nil, err
+	}
+	if !delivery.Server {
+		gaps = append(gaps, concern{noMailServer, "/manual/monitoring#email"})
 	}
 	backedUp, err := ui.svc.Site.BackedUp(v.Actor, tasks)
 	if !backedUp && tasks != nil { // without a leader, the schedule is unknown

@@ -19,6 +19,7 @@ var unasked = map[string]string{
 	"/account/logout-everywhere":                      "a login undoes it",
 	"/containers/bulk":                                "a deletion has a page that lists what goes",
 	"/apps/favourite/{{.ID}}":                         "undoes itself",
+	"/containers/watch/{{.App}}":                      "undoes itself",
 	"/containers/picture/{{.Face.ID}}":                "another one takes its place",
 	"/containers/links/extend/{{$.ID}}/{{.ID}}":       "the link can still be revoked",
 	"/containers/picture/take/{{.Face.ID}}":           "another one takes its place",

@@ -69,6 +69,8 @@ type appFrame struct {
 	Redeploy redeploy
 	// Page selects the items of the header.
 	Page apps.PageView
+	// Watching means that the user is notified of the app's outages.
+	Watching bool
 	// Operations are the active ones.
 	Operations []operationPart
 	// Feed is the query of the event stream, and LogCursor where its log starts.
@@ -102,6 +104,9 @@ func (ui *UI) appFrame(v *request, view apps.ContainerView, path string) (f appF
 		return f, err
 	}
 	f.Redeploy = redeployOf(view)
+	if f.Watching, err = ui.svc.Apps.Watching(v.Actor, f.App); err != nil {
+		return f, err
+	}
 	language := languageOf(v.Ctx)
 	if f.Page.Parent != "" {
 		f.Name = language.Text(instanceTitle(view))

@@ -118,6 +118,7 @@ func (ui *UI) Register(app *fiber.App) {
 	ui.registerGallery(app)
 	ui.registerSearch(app)
 	ui.registerNotices(app)
+	ui.registerWatch(app)
 	ui.registerManual(app)
 	ui.registerTokens(app)
 	ui.registerAPIDocs(app)

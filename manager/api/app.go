@@ -12,6 +12,7 @@ import (
 
 func (a *API) registerApps(api fiber.Router) {
 	a.registerSeat(api)
+	a.registerWatch(api)
 	a.route(api, "/apps", containerMedia, reading(a.listApps)).
 		get(about{
 			summary: "List the apps that you can open, favorites first, then by last use",

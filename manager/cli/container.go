@@ -24,6 +24,7 @@ func newContainer() *cobra.Command {
 	addCommands(cmd, userGroup, newContainerPublish(), newContainerVersions(), newContainerWithdraw())
 	addCommands(cmd, userGroup, newContainerExport(), newContainerImport())
 	addCommands(cmd, userGroup, newMakePublic(), newMakePrivate())
+	addCommands(cmd, userGroup, newContainerWatch(), newContainerUnwatch())
 	addCommands(cmd, userGroup, newContainerActions()...)
 	addCommands(cmd, userGroup, newContainerRemove())
 	addCommands(cmd, adminGroup, newRemoveStopped(), newStopAll(), newStopUnused(), newPublicVersions())

@@ -231,7 +231,8 @@ func New(cfg Config) *Services {
 		Scarce:   func() bool { return cfg.Cluster != nil && cfg.Cluster.Scarce() },
 		Logger:   cfg.Logger,
 	})
-	s.Notices = notices.New(notices.Config{Store: cfg.Node.Store(), Timeline: s.Timeline, Address: cfg.Address})
+	s.Notices = notices.New(notices.Config{Store: cfg.Node.Store(), Timeline: s.Timeline, Address: cfg.Address,
+		Mail: set.Mail})
 	s.Search = search.New(cfg.Node.Store(), set.Files.Off)
 	s.Apps = apps.New(apps.Config{
 		Node:              cfg.Node,

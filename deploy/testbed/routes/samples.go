@@ -75,6 +75,7 @@ var samples = []Sample{
 	{routes: `GET /account/.action`, fields: ":action=password"},
 	{routes: `POST /account/[a-z-]+$`, form: "/account/"},
 	{routes: `POST /account/language`, fields: "language=de", Level: 5},
+	{routes: `POST /account/email`, fields: "email={unique}@example.org&code=", Level: 7, Unreleased: true},
 	{routes: `POST /account/password`,
 		fields: "old_password=" + password + "&new_password=another password&repeat_password=another password"},
 	{routes: ` /(account/api/|tokens/(approve|api/(list|create|delete))|project/api/invites/accept)`, as: User},
@@ -197,6 +198,8 @@ var samples = []Sample{
 
 	// Opening apps
 	{routes: `/apps/.name`, fields: ":name={appTitle}"},
+	{routes: `POST /containers/watch/`, fields: "watching=true&next=/"},
+	{routes: `(POST|PUT|DELETE) /containers/(api/)?watch/`, Level: 7, Unreleased: true},
 	{routes: `POST /apps/favourite/`, fields: "favourite=true"},
 	{routes: `/lobby/`, needs: "{parameters}", fields: "?p.t=text&?p.n=1&?next=&?anew="},
 	{routes: `POST .*/lobby/`, as: Visitor},

@@ -16,6 +16,12 @@ var accountOperations = []operation{
 	{name: "list one's sessions", right: auth.ManageAccount, in: once,
 		call: func(c *cell, a auth.Actor) error { _, err := c.Service.People.Sessions(a, ""); return err },
 		rest: []string{"GET /account/api/sessions"}},
+	{name: "enter one's email address", right: auth.ManageAccount, in: once,
+		call: func(c *cell, a auth.Actor) error {
+			_, err := c.Service.Notices.EnterAddress(c.ctx, a, "ana@example.org")
+			return err
+		},
+		pages: []string{"POST /account/email email=ana@example.org"}},
 	{name: "set one's language", right: auth.ManageAccount, in: once,
 		call: func(c *cell, a auth.Actor) error { return c.Service.People.SetLanguage(c.ctx, a, "") },
 		rest: []string{`PUT /account/api/language {"language":""}`}},

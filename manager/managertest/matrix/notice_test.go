@@ -31,6 +31,18 @@ var noticeOperations = []operation{
 		},
 		rest:  []string{`PUT /notices/api/mails/{project} {"mails":"daily"}`},
 		pages: []string{"POST /notices/mails/{project} mails=never"}},
+	{name: "see whether one watches an app", right: auth.ViewContainer, sees: auth.ViewContainer,
+		call: func(c *cell, a auth.Actor) error {
+			_, err := c.Service.Apps.Watching(a, c.id("container"))
+			return err
+		},
+		rest: []string{"GET /containers/api/watch/{container}"}},
+	{name: "watch an app", right: auth.ViewContainer, sees: auth.ViewContainer, limits: auth.UpdateNotices,
+		call: func(c *cell, a auth.Actor) error {
+			return c.Service.Apps.SetWatching(c.ctx, a, c.id("container"), true)
+		},
+		rest:  []string{"PUT /containers/api/watch/{container}", "DELETE /containers/api/watch/{container}"},
+		pages: []string{"POST /containers/watch/{container} watching=true"}},
 	{name: "see announcements", right: auth.Administer, in: once,
 		call:  func(c *cell, a auth.Actor) error { _, err := c.Service.Notices.Announcements(a); return err },
 		rest:  []string{"GET /kioscadmin/api/announcements/list"},

@@ -139,6 +139,9 @@ func (m *mails) letter(tx *state.Tx, id string, unsent []state.Notice, now time.
 	if err != nil {
 		return l, err
 	}
+	if user.Email, err = tx.NoticeAddress(&user); err != nil {
+		return l, err
+	}
 	l.user, l.user.ID = user, id
 	reachable := m.cfg.Mail != nil && user.Active && mail.CheckAddress(user.Email) == nil
 	soon := later(unsent[0].At.Add(m.cfg.Pace.Gather), m.last[id].Add(m.cfg.Pace.Pause))
@@ -163,7 +166,7 @@ func (m *mails) letter(tx *state.Tx, id string, unsent []state.Notice, now time.
 			}
 			continue
 		}
-		view, err := viewOf(tx, n, m.cfg.Address)
+		view, err := viewFor(tx, auth.Actor{User: user}, n, m.cfg.Address)
 		if err != nil {
 			return l, err
 		}

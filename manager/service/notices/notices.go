@@ -5,6 +5,8 @@
 //
 // Invariants:
 //   - A user who has lost access to a project receives no notifications about it.
+//   - A watcher who may not read an app's log is told that the app has failed, but not why.
+//   - An address that a user has entered gets only confirmation codes until it is confirmed.
 //   - Delivery is at least once. A duplicate occurs only if a leader stops between sending and recording a
 //     notification, and has the same ID.
 package notices
@@ -24,6 +26,8 @@ type Config struct {
 	Timeline *timeline.Timeline
 	// Address is that at which people open Kiosc, without a slash at its end; empty where it isn't known.
 	Address string
+	// Mail sends confirmation codes; nil if the site has no mail server.
+	Mail Mailer
 }
 
 // Service has the notices of single people. It is safe for use by many goroutines.
@@ -36,6 +40,8 @@ func New(cfg Config) *Service { return &Service{cfg} }
 type Received struct {
 	View
 	Read bool
+	// HasSettings means that the user can choose how the project's notifications are sent, which a guest cannot.
+	HasSettings bool
 }
 
 // List returns the actor's notices, the newest first.
@@ -44,8 +50,9 @@ func (s *Service) List(a auth.Actor) (list []Received, err error) {
 		return nil, auth.ErrScope
 	}
 	err = s.each(a, func(tx *state.Tx, n *state.Notice) error {
-		view, err := viewOf(tx, n, s.cfg.Address)
-		list = append(list, Received{view, n.Read})
+		view, err := viewFor(tx, a, n, s.cfg.Address)
+		hasSettings := n.Project != "" && (!n.Watched || a.Check(tx, n.Project, auth.ViewLogs) == nil)
+		list = append(list, Received{view, n.Read, hasSettings})
 		return err
 	})
 	slices.Reverse(list)
@@ -74,6 +81,9 @@ func (s *Service) each(a auth.Actor, f func(tx *state.Tx, n *state.Notice) error
 		for i := range all {
 			n := &all[i]
 			key := n.Project + string(accessRights[n.Kind])
+			if n.Watched {
+				key = n.Project + "/watched"
+			}
 			if _, known := may[key]; !known || n.Project == "" {
 				may[key] = sees(tx, a, n)
 			}
@@ -90,6 +100,8 @@ func sees(tx *state.Tx, a auth.Actor, n *state.Notice) bool {
 	switch {
 	case accessRights[n.Kind] != "":
 		return a.Check(tx, n.Project, accessRights[n.Kind]) == nil
+	case n.Watched:
+		return a.Check(tx, n.Project, auth.ViewContainer) == nil
 	case n.Project != "":
 		return a.Check(tx, n.Project, auth.ViewLogs) == nil
 	case n.Kind == state.NoticeConcern || n.Kind == state.NoticeConcernOver:

@@ -32,7 +32,7 @@ type Pace struct {
 	// Retry is the wait after a first failure to send; it doubles with each further one.
 	Retry time.Duration
 	// Look is how often the leader looks for concerns, and Over how long one must be away to be over: what comes and
-	// goes is one concern.
+	// goes is one concern. Both also apply to the outages of apps.
 	Look, Over time.Duration
 }
 
@@ -93,7 +93,9 @@ func (s *Sender) Lead(ctx context.Context) {
 	watch := &watch{Sender: s, since: make(map[string]time.Time), gone: make(map[string]time.Time)}
 	mails := &mails{Sender: s, last: make(map[string]time.Time), retries: make(map[string]retry)}
 	hook := &hook{Sender: s, client: newClient()}
-	for _, work := range []func(context.Context) (again time.Duration, err error){watch.look, mails.send, hook.post} {
+	outages := &outages{Sender: s, up: make(map[string]uptime)}
+	for _, work := range []func(context.Context) (again time.Duration, err error){watch.look, outages.look, mails.send,
+		hook.post} {
 		running.Go(func() { s.repeat(ctx, work) })
 	}
 }

@@ -70,6 +70,11 @@ func words(n *state.Notice, project string) (title, text msg.Text) {
 		return msg.New("%s is down", n.About),
 			join(failed, state.Summarize(msg.Stored(n.Reason, n.ReasonMsg)),
 				"Check the log, fix the cause, and start the app again.")
+	case state.NoticeAppCrashed:
+		return crashWords(n, project)
+	case state.NoticeAppRecovered:
+		return msg.New("%s has recovered", n.About),
+			msg.New("%s in %s is running again and has stayed up. No action is required.", n.About, project)
 	case state.NoticeAppStopped:
 		return msg.New("%s was stopped", n.About),
 			join(msg.New("%s in %s is no longer running.", n.About, project), msg.Stored(n.Reason, n.ReasonMsg),

@@ -219,7 +219,11 @@ func (s *Service) AcceptInviteAsNew(ctx context.Context, secret string, in clien
 		return state.Invite{}, fault.New(fault.Forbidden, "You cannot create an account with this invitation. Log in "+
 			"with an existing account, or ask an administrator to create one.")
 	}
-	in.Superuser, in.Active = nil, nil
+	in.Superuser, in.Active, in.Email = nil, nil, nil
+	// Any other inviter could open the link and take somebody else's address, so the state keeps that as unconfirmed.
+	if invite.SignUp {
+		in.Email = &invite.Email
+	}
 	user, _, err := people.NewUser(in)
 	if err != nil {
 		return state.Invite{}, err
