@@ -112,7 +112,7 @@ func (g *generator) relateContainers(v any) {
 	case *DeploymentDraftSaved:
 		c.Draft.Project, c.Draft.App, c.Draft.Version, c.Draft.Sealed = g.anyKey(bucketProjects), g.newID(), 0, g.sealed()
 	case *ContainerCreated:
-		if ids := strings.Split(g.anyKey(bucketDrafts), "\x00"); c.DraftOf != "" && len(ids) == 3 {
+		if ids := strings.Split(g.anyKey(bucketDrafts), "\x00"); c.DraftOf != "" && len(ids) == 3 && ids[2] != "" {
 			c.Container.Project, c.Container.ID, c.DraftOf = ids[0], ids[1], ids[2]
 		} else {
 			c.DraftOf = ""
