@@ -57,14 +57,16 @@ func (f *fixture) inventories() {
 	memory.Pass(time.Second)
 }
 
-// requireNotified checks all notifications of the project's owner.
+// requireNotified checks the notifications of the project's owner, except those for an app's watchers.
 func (f *fixture) requireNotified(want ...state.NoticeKind) {
 	f.Helper()
 	var kinds []state.NoticeKind
 	f.View(func(tx *state.Tx) error {
 		all, err := tx.NoticesOf("u1")
 		for _, n := range all {
-			kinds = append(kinds, n.Kind)
+			if !n.Watched {
+				kinds = append(kinds, n.Kind)
+			}
 		}
 		return err
 	})
