@@ -64,10 +64,12 @@ type ContainerCreated struct {
 	Deploy bool `cbor:",omitempty"`
 	// DraftOf is the ID of the user whose DeploymentDraft has reserved the container's ID, if any.
 	DraftOf string `cbor:",omitempty"`
+	// Message is as in Revision.
+	Message string `cbor:",omitempty"`
 }
 
 func (c *ContainerCreated) needs() FeatureLevel {
-	if c.DraftOf != "" {
+	if c.DraftOf != "" || c.Message != "" {
 		return max(Level7, c.Container.Spec.Level())
 	}
 	if c.Deploy {
@@ -121,8 +123,8 @@ func (c *ContainerCreated) apply(tx *Tx) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	err = errors.Join(cont.addRevision(tx, Revision{User: c.User, Via: c.Via, Time: cont.ModifiedAt}), cont.insert(tx),
-		cont.watchByDefault(tx, c.User))
+	first := Revision{User: c.User, Via: c.Via, Time: cont.ModifiedAt, Message: c.Message}
+	err = errors.Join(cont.addRevision(tx, first), cont.insert(tx), cont.watchByDefault(tx, c.User))
 	if err == nil && c.Deploy && tx.FeatureLevel() >= ReleaseA3110a68 {
 		cont.Deployment = Deployment{Number: 1, User: c.User, At: cont.CreatedAt}
 		err = cont.beginTrial(tx, &cont.Spec, c.User, cont.CreatedAt)

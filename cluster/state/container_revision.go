@@ -42,6 +42,8 @@ type Revision struct {
 	// User is a user name, if known. Via is the channel of the change, as in events.
 	User, Via string
 	Time      time.Time
+	// Message is the user's optional description of the change. It needs Level7.
+	Message string `cbor:",omitempty"`
 }
 
 // Revision returns one revision of a container.
@@ -94,6 +96,9 @@ func (c *Container) addRevision(tx *Tx, next Revision) error {
 	// Earlier levels keep no history of settings.
 	if tx.FeatureLevel() < Release090 {
 		return nil
+	}
+	if tx.FeatureLevel() < Level7 {
+		next.Message = ""
 	}
 	next.Number, next.Spec = tx.lastRevision(c.ID)+1, c.Spec
 	if tx.FeatureLevel() >= ReleaseA3110a68 {

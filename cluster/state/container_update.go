@@ -31,9 +31,14 @@ type ContainerUpdated struct {
 	Restores uint64 `cbor:",omitempty"`
 	// Deploy makes the update a Deployment, which also starts a stopped container.
 	Deploy bool `cbor:",omitempty"`
+	// Message is as in Revision. An update that changes nothing adds no revision, and drops it.
+	Message string `cbor:",omitempty"`
 }
 
 func (c *ContainerUpdated) needs() FeatureLevel {
+	if c.Message != "" {
+		return max(Level7, c.Spec.Level())
+	}
 	if c.Restores != 0 || c.Deploy {
 		return max(ReleaseA3110a68, c.Spec.Level())
 	}
@@ -191,7 +196,7 @@ func (c *ContainerUpdated) checkSite(tx *Tx, before, cont *Container, restart bo
 
 // store adds the revision, which update passes to the instances.
 func (c *ContainerUpdated) store(tx *Tx, before, cont *Container, restart bool, update func() error) error {
-	next := Revision{User: c.User, Via: c.Via, Time: cont.ModifiedAt, Restores: c.Restores}
+	next := Revision{User: c.User, Via: c.Via, Time: cont.ModifiedAt, Restores: c.Restores, Message: c.Message}
 	if err := cont.revise(tx, before, next); err != nil {
 		return err
 	}
