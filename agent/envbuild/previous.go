@@ -67,16 +67,15 @@ func relax(pins, blamed []string) (relaxed []string) {
 
 // changedVersions lists the packages of both environments whose version differs, as in "numpy 1.26.4 → 2.1.0".
 func changedVersions(before, after []environment.Package) (changes []string) {
-	same := func(a, b environment.Package) bool { return a.Ecosystem == b.Ecosystem && a.Name == b.Name }
-	for _, former := range before {
-		i := slices.IndexFunc(after, func(p environment.Package) bool { return same(p, former) })
-		if i < 0 { // it can have moved between Conda and PyPI
-			i = slices.IndexFunc(after, func(p environment.Package) bool {
-				return isBinaryOf(p, former) || isBinaryOf(former, p)
-			})
+	for _, c := range environment.Compare(before, after) {
+		if c.After == nil { // it can have moved between Conda and PyPI
+			moved := func(p environment.Package) bool { return isBinaryOf(p, *c.Before) || isBinaryOf(*c.Before, p) }
+			if i := slices.IndexFunc(after, moved); i >= 0 {
+				c.After = &after[i]
+			}
 		}
-		if i >= 0 && !sameVersion(former.Version, after[i].Version) {
-			changes = append(changes, after[i].Name+" "+former.Version+" → "+after[i].Version)
+		if c.Before != nil && c.After != nil && !sameVersion(c.Before.Version, c.After.Version) {
+			changes = append(changes, c.After.Name+" "+c.Before.Version+" → "+c.After.Version)
 		}
 	}
 	return changes
