@@ -84,6 +84,8 @@ type specPage struct {
 	Seen string
 	// Picker offers templates to fill the fields from; no options for none.
 	Picker field
+	// Message asks for the revision's message, if it has a name.
+	Message field
 	// Filled tells what a template has filled in; empty for nothing.
 	Filled msg.Text
 	// CanStart offers "Save and start".
@@ -118,7 +120,7 @@ func (p specPage) sendBack(v *request, err error) error {
 	if !show {
 		return err
 	}
-	p.Error = message
+	p.Error, p.Message.Errors = message, fields[p.Message.Name]
 	for i := range p.Fields {
 		p.Fields[i].Errors = append(fields[p.Fields[i].Name], p.Fields[i].Errors...)
 	}
@@ -300,6 +302,7 @@ func (ui *UI) updatePage(v *request) (p specPage, view apps.ContainerView, err e
 		From:   cmp.Or(strings.Clone(v.FormValue("template")), view.Container.Template),
 	}
 	p.Supplied, p.Deployed = suppliedBy(view.Supplied()), view.Spec().Bundle != ""
+	p.Message = messageField(strings.Clone(v.FormValue(apps.FieldMessage)))
 	p.CanStart = view.Rights[auth.StartContainer] && view.Workload.Allowed(state.Start)
 	if view.Status().State == state.Running || view.Status().State == state.Paused {
 		p.CanStart = false
@@ -337,7 +340,7 @@ func (ui *UI) update(v *request) error {
 	if v.FormValue("fill") != "" {
 		return ui.refill(v, p, view.Spec(), "title", "description")
 	}
-	in := apps.ContainerInput{Spec: *view.Spec(), Template: p.From}
+	in := apps.ContainerInput{Spec: *view.Spec(), Template: p.From, Message: p.Message.Value}
 	if err := p.read(v, &in.Spec); err != nil {
 		return p.sendBack(v, err)
 	}
@@ -351,6 +354,9 @@ func (ui *UI) update(v *request) error {
 		done.Text = "App updated and restarted."
 	case p.CanStart && v.FormValue("start") != "":
 		done = ui.startSaved(v, c.ID)
+	}
+	if c.Revision == view.Container.Revision && strings.TrimSpace(in.Message) != "" {
+		done.Text = msg.Join(" ", done.Text, apps.MessageDropped)
 	}
 	ui.setFlash(v.Ctx, done)
 	return v.Redirect("/containers/detail/" + c.ID)

@@ -13,6 +13,7 @@ import (
 	"kiosc/cluster/fault"
 	"kiosc/cluster/msg"
 	"kiosc/cluster/spec"
+	"kiosc/manager/service/apps"
 	"kiosc/manager/service/deploy"
 	"kiosc/manager/service/templates"
 )
@@ -56,6 +57,7 @@ func (ui *UI) deployFrom(v *request, project string, value func(name string) str
 		Runtime:        value("runtime"),
 		Config:         value("config"),
 		Settings:       enteredSettings(value),
+		Message:        value(apps.FieldMessage),
 		DryRun:         true,
 	}
 	plan, problem := ui.svc.Deploy.Deploy(v.UserContext(), v.Actor, project, in)
@@ -66,6 +68,8 @@ func (ui *UI) deployFrom(v *request, project string, value func(name string) str
 		if done, problem = ui.svc.Deploy.Deploy(v.UserContext(), v.Actor, project, in); problem == nil {
 			if done.Number == 0 {
 				ui.setFlash(v.Ctx, flash{Text: "The app already runs this code, so nothing was changed."})
+			} else if slices.Contains(done.Warnings, apps.MessageDropped) {
+				ui.setFlash(v.Ctx, flash{Text: apps.MessageDropped})
 			}
 			return v.Redirect(detailPath + done.Container)
 		}
@@ -145,6 +149,7 @@ func (ui *UI) deployForm(v *request, project string, value func(string) string, 
 	}
 	p.Fields = append(p.Fields, runtimeField(all, value("runtime"), plan, problem))
 	p.Fields = append(p.Fields, planFields(value, plan, problem)...)
+	p.Fields = append(p.Fields, messageField(value(apps.FieldMessage)))
 	p.Fields = append(p.Fields, deploySettingFields(value)...)
 	return p, err
 }

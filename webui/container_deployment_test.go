@@ -5,7 +5,6 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"kiosc/cluster/human"
 	"kiosc/cluster/spec"
 	"kiosc/manager/auth"
 	"kiosc/manager/service/apps"
@@ -15,17 +14,16 @@ func TestAppPage_ExplainsAFailedDeployment(t *testing.T) {
 	s := newSite(t)
 	id := s.Container("App")
 	detail := "/containers/detail/" + id
-	deploy := func(code string) (bundle string) {
+	deploy := func(code string) {
 		c, _ := s.Read(id)
 		c.Spec().Bundle, c.Spec().BundlePath, c.Spec().Replicas = s.UploadCode(s.Project, "app.py", code), "/srv/app", 1
 		_, _, err := s.Service.Apps.UpdateContainer(t.Context(), auth.Operator(), id,
 			apps.ContainerInput{Spec: *c.Spec(), Deploy: true}, c.Container.ModifiedAt)
 		require.NoError(t, err)
-		return c.Spec().Bundle
 	}
-	good := deploy("good")
+	deploy("good")
 	s.FinishActions()
-	broken := deploy("broken")
+	deploy("broken")
 	require.Contains(t, s.get("contributor", detail).body, "Revision 3 is being deployed. Revision 2 serves")
 	s.FailDeployment(id, "<b>syntax error")
 	require.Regexp(t, `(?s)<h2>Deployment failed</h2>.*exit code 3.*&lt;b&gt;syntax error.*Revision 2 was restored`,
@@ -33,8 +31,7 @@ func TestAppPage_ExplainsAFailedDeployment(t *testing.T) {
 	require.NotRegexp(t, "Deployment failed|exit code|syntax error", s.get("guest", detail).body)
 
 	history := s.get("contributor", "/containers/history/"+id).body
-	require.Regexp(t, `(?s)Automatic rollback to revision 2.*>failed<.*<del>`+human.ID(broken)+`</del>.*<ins>`+
-		human.ID(good)+`</ins>`, history)
+	require.Regexp(t, `(?s)Automatic rollback to revision 2.*>failed<.*Changed</span> <code[^>]*>app.py<`, history)
 	s.Edit(id, func(s *spec.Spec) { s.Description = "Changed" })
 	require.NotContains(t, s.get("contributor", detail).body, "Deployment failed")
 }

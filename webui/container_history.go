@@ -14,10 +14,12 @@ import (
 	"kiosc/cluster/state"
 	"kiosc/manager/auth"
 	"kiosc/manager/service/apps"
+	"kiosc/manager/service/deploy"
 )
 
 func (ui *UI) registerHistory(app *fiber.App) {
 	app.Get(revisionsPath+":container", ui.page(ui.history))
+	app.Get(diffPath+":container", ui.page(ui.showDiff))
 	app.Get("/containers/rollback/:container", ui.page(ui.showRollback))
 	app.Post("/containers/rollback/:container", ui.page(ui.rollback))
 }
@@ -28,15 +30,16 @@ type versionRow struct {
 	Number, Restores uint64
 	Time             when
 	By, Via          string // By is empty if the user is unknown
-	// Hash and ShortHash are empty if no image was recorded.
-	Image, Tag, Hash, ShortHash string
-	Pushed                      bool
-	// Changes lists the differences from the previous revision.
+	Message          string
+	// Hash and ShortHash are empty if no image was recorded. FileServer marks the image of static sites.
+	Image, Hash, ShortHash string
+	Pushed, FileServer     bool
+	// Changes and Code list the differences from the previous revision.
 	Changes             msg.Text
+	Code                codeChanges
 	Current, CanRestore bool
-	// Failed and Automatic are as in state.Revision. Code is the short digest of the bundle, if there is one.
+	// Failed and Automatic are as in state.Revision.
 	Failed, Automatic bool
-	Code              string
 	// Installed means that the revision has dependencies.
 	Installed bool
 	// From and To mark the compared revisions.
@@ -47,12 +50,15 @@ type versionRow struct {
 type comparison struct {
 	From, To    uint64
 	Differences []differenceRow
+	Code        codeChanges
 }
 
 func compare(from, to uint64, differences []apps.Difference) comparison {
 	c := comparison{From: from, To: to}
 	for _, d := range differences {
-		c.Differences = append(c.Differences, differenceOf(d))
+		if d.Field != spec.FieldBundle { // the changed files take the place of its digest
+			c.Differences = append(c.Differences, differenceOf(d))
+		}
 	}
 	return c
 }
@@ -84,13 +90,19 @@ func (ui *UI) history(v *request) error {
 	if err != nil {
 		return err
 	}
-	p := historyPage{Versions: ui.versionRows(view, all)}
+	summaries, err := ui.svc.Deploy.Summaries(v.UserContext(), v.Actor, view.ID)
+	if err != nil {
+		return err
+	}
+	p := historyPage{Versions: ui.versionRows(view, all, summaries)}
 	if p.appFrame, err = ui.appFrame(v, view, revisionsPath); err != nil {
 		return err
 	}
 	if len(all) > 1 {
 		from, to := versionIn(v, "from", all, 1), versionIn(v, "to", all, 0)
-		p.comparison = compare(from, to, all.Differences(from, to))
+		if p.comparison, err = ui.compareAll(v, view.Container.ID, from, to, all.Differences(from, to)); err != nil {
+			return err
+		}
 		for i := range p.Versions {
 			row := &p.Versions[i]
 			row.From, row.To = row.Number == p.From, row.Number == p.To
@@ -108,10 +120,17 @@ func versionIn(v *request, name string, all apps.History, otherwise int) uint64 
 	return all[otherwise].Number
 }
 
-func (ui *UI) versionRows(view apps.ContainerView, all apps.History) (rows []versionRow) {
+func (ui *UI) versionRows(view apps.ContainerView, all apps.History,
+	summaries map[uint64]deploy.Changes) (rows []versionRow) {
 	for i, r := range all {
 		if r.Number > 1 && r.By == "" && r.Via == "" {
 			r.By = "Kiosc" // a start without a user has resolved a new image
+		}
+		summary := summaries[r.Number]
+		summary.To = r.Number // even without a summary, the link leads to the changes
+		code := codeChangesOf(view.Container.ID, summary, shownChanges)
+		if i+1 == len(all) || r.Bundle == all[i+1].Bundle && len(code.Packages) == 0 {
+			code.Href = ""
 		}
 		rows = append(rows, versionRow{
 			Container:  view.Container.ID,
@@ -121,15 +140,16 @@ func (ui *UI) versionRows(view apps.ContainerView, all apps.History) (rows []ver
 			By:         r.By,
 			Via:        r.Via,
 			Image:      r.Image(),
-			Tag:        r.Tag,
+			FileServer: r.Image() == spec.StaticImage,
+			Message:    r.Message,
 			Pushed:     r.PushedImage,
 			Hash:       r.Resolved.Hash(),
 			ShortHash:  human.ID(r.Resolved.Hash()),
-			Changes:    changesOf(all[i:]),
+			Changes:    changesOf(all[i:], len(code.Files) > 0),
 			Current:    i == 0,
 			Failed:     r.Failed,
 			Automatic:  r.Automatic,
-			Code:       human.ID(r.Bundle),
+			Code:       code,
 			Installed:  r.Dependencies != "",
 			CanRestore: i > 0 && view.Rights[auth.EditContainer],
 		})
@@ -137,8 +157,8 @@ func (ui *UI) versionRows(view apps.ContainerView, all apps.History) (rows []ver
 	return rows
 }
 
-// changesOf summarizes the newest revision of a history.
-func changesOf(h apps.History) msg.Text {
+// changesOf summarizes the newest revision of a history. It omits the code if the files are listed.
+func changesOf(h apps.History, listsFiles bool) msg.Text {
 	switch {
 	case h[0].Number == 1 && h[0].User != "":
 		return "Created"
@@ -147,7 +167,9 @@ func changesOf(h apps.History) msg.Text {
 	}
 	var labels []msg.Text
 	for _, d := range h.Differences(h[1].Number, h[0].Number) {
-		labels = append(labels, d.Label)
+		if d.Field != spec.FieldBundle || !listsFiles {
+			labels = append(labels, d.Label)
+		}
 	}
 	return msg.Join(", ", labels...)
 }
@@ -160,7 +182,7 @@ func differenceOf(d apps.Difference) differenceRow {
 		row.After = wholeValue("secret value")
 	case d.Secret:
 		row.Before, row.After = wholeValue("secret value"), wholeValue(secretInWords(d.After, "new secret value"))
-	case d.Field == "image_digest" || d.Field == "bundle":
+	case d.Field == "image_digest":
 		row.Before, row.After = diffWords(human.ID(d.Before), human.ID(d.After))
 	case at >= 0 && (spec.Fields[at].Value.Input == spec.InputCheck || spec.Fields[at].Value.Input == spec.InputSelect):
 		f := spec.Fields[at]

@@ -10,6 +10,7 @@ import (
 	"kiosc/cluster/fault"
 	"kiosc/cluster/human"
 	"kiosc/cluster/msg"
+	"kiosc/cluster/spec"
 	"kiosc/cluster/state"
 	"kiosc/manager/service/apps"
 )
@@ -22,6 +23,8 @@ type rollbackPage struct {
 	// Hash is empty if the revision has no recorded image. Local means that the image has no registry digest.
 	Image, Hash    string
 	Local, Pushed  bool
+	FileServer     bool
+	Message        string
 	Restart        msg.Text
 	DroppedSecrets string
 	Secrets        []field
@@ -63,14 +66,20 @@ func (ui *UI) renderRollback(v *request, status int, refusal msg.Text) error {
 	if err != nil {
 		return err
 	}
+	changes, err := ui.compareAll(v, c.ID, c.Revision, target.Number, plan.Differences)
+	if err != nil {
+		return err
+	}
 	p := rollbackPage{
 		frame:      ui.frame(v, "Rollback"),
-		comparison: compare(c.Revision, target.Number, plan.Differences),
+		comparison: changes,
 		ID:         c.ID,
 		Name:       c.Spec.Title,
 		Trail: append(trail, crumb{msg.Verbatim(c.Spec.Title), "/containers/detail/" + c.ID},
 			crumb{"Revisions", "/containers/history/" + c.ID}),
 		Image:          target.Image(),
+		FileServer:     target.Image() == spec.StaticImage,
+		Message:        target.Message,
 		Hash:           target.Resolved.Hash(),
 		Local:          target.Resolved.Digest == "",
 		Pushed:         target.PushedImage,

@@ -5,6 +5,7 @@ import (
 
 	"github.com/gofiber/fiber/v2"
 
+	"kiosc/cluster/bundle"
 	"kiosc/cluster/fault"
 	"kiosc/manager/auth"
 	"kiosc/manager/client"
@@ -139,15 +140,19 @@ func (a *API) planBundle(c *fiber.Ctx, actor auth.Actor) (client.BundlePlan, err
 		out.Missing = append(out.Missing, client.BundleFile(f))
 	}
 	for _, change := range p.Changes {
-		kind := "changed"
-		if change.Before == nil {
-			kind = "added"
-		} else if change.After == nil {
-			kind = "removed"
-		}
-		out.Changes = append(out.Changes, client.BundleChange{Path: change.Path, Change: kind})
+		out.Changes = append(out.Changes, asBundleChange(change))
 	}
 	return out, err
+}
+
+func asBundleChange(change bundle.Change) client.BundleChange {
+	kind := "changed"
+	if change.Before == nil {
+		kind = "added"
+	} else if change.After == nil {
+		kind = "removed"
+	}
+	return client.BundleChange{Path: change.Path, Change: kind}
 }
 
 func (a *API) uploadBundleChanges(c *fiber.Ctx, actor auth.Actor) (client.Bundle, error) {

@@ -89,14 +89,14 @@ func (a *API) registerContainers(app *fiber.App) {
 		put(about{
 			summary: "Replace a container's settings; omitted fields are reset, except the code fields",
 			right:   auth.EditContainer,
-			in:      client.SpecUpdate{},
+			in:      client.ContainerUpdate{},
 			needs:   []string{"title", "repository"},
 			out:     client.Container{},
 		}).
 		patch(about{
 			summary: "Update a container",
 			right:   auth.EditContainer,
-			in:      client.SpecUpdate{},
+			in:      client.ContainerUpdate{},
 			out:     client.Container{},
 		})
 	a.route(api, "/registries/:project<guid>", containerMedia,
@@ -342,12 +342,14 @@ func (a *API) updateContainer(c *fiber.Ctx, actor auth.Actor) error {
 	in.fixed("project", view.Container.Project, "The project cannot be changed here. Move the container instead: "+
 		"POST /containers/api/move/"+container)
 	in.fixed("sodar_uuid", container, errOwnID)
+	note := in.nullableText(apps.FieldMessage)
 	spec, seen, err := a.changed(c, in, *view.Spec(), view.Container.ModifiedAt, "title", "repository")
 	if err != nil {
 		return err
 	}
 	updated, _, err := a.service.Apps.UpdateContainer(c.UserContext(), actor, container,
-		apps.ContainerInput{Spec: in.withoutRule(spec), Template: in.template(view.Container.Template)}, seen)
+		apps.ContainerInput{Spec: in.withoutRule(spec), Template: in.template(view.Container.Template), Message: note},
+		seen)
 	if err != nil {
 		return err
 	}

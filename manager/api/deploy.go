@@ -141,6 +141,7 @@ func (in *input) deploy() (d deploy.Input) {
 		Bundle:       in.nullableText("bundle"),
 		Runtime:      in.nullableText("runtime"),
 		Config:       in.nullableText("config"),
+		Message:      in.nullableText(apps.FieldMessage),
 		Local:        in.localFolder(),
 	}
 	in.value("dry_run", &d.DryRun, "Must be a valid boolean.")

@@ -11,6 +11,7 @@ import (
 )
 
 func (a *API) registerHistory(api fiber.Router) {
+	a.registerDiff(api)
 	a.route(api, "/history/:container<guid>", containerMedia, reading(a.showHistory)).
 		get(about{
 			summary: "List a container's revisions, newest first",
@@ -78,6 +79,10 @@ func (a *API) showHistory(c *fiber.Ctx, actor auth.Actor) error {
 	if err != nil {
 		return err
 	}
+	summaries, err := a.service.Deploy.Summaries(c.UserContext(), actor, id(c, "container"))
+	if err != nil {
+		return err
+	}
 	return list(c, all, func(v apps.Version) (client.ContainerVersion, error) {
 		out := client.ContainerVersion{
 			Version:     v.Number,
@@ -90,7 +95,11 @@ func (a *API) showHistory(c *fiber.Ctx, actor auth.Actor) error {
 			ImagePushed: v.PushedImage,
 			Restores:    revisionOrNull(v.Restores),
 			Failed:      v.Failed,
+			Message:     orNull(v.Message),
 			Spec:        specOf(&v.Spec),
+		}
+		if changes, ok := summaries[v.Number]; ok {
+			out.Changes = new(changesOf(changes))
 		}
 		if _, before := all.Version(v.Number - 1); before {
 			for _, d := range all.Differences(v.Number-1, v.Number) {

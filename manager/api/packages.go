@@ -22,17 +22,17 @@ func (a *API) registerPackages(api fiber.Router) {
 }
 
 // queriedRevision returns 0 if the URL has none.
-func queriedRevision(c *fiber.Ctx) (uint64, error) {
-	text := c.Query("revision")
+func queriedRevision(c *fiber.Ctx, name string) (uint64, error) {
+	text := c.Query(name)
 	number, err := strconv.ParseUint(text, 10, 63)
 	if text != "" && (err != nil || number == 0) {
-		return 0, fault.Field("revision", "Enter a revision number of 1 or higher.")
+		return 0, fault.Field(name, "Enter a revision number of 1 or higher.")
 	}
 	return number, nil
 }
 
 func (a *API) showPackages(c *fiber.Ctx, actor auth.Actor) (out client.PackageList, err error) {
-	revision, err := queriedRevision(c)
+	revision, err := queriedRevision(c, "revision")
 	if err != nil {
 		return out, err
 	}

@@ -128,7 +128,7 @@ func (a *API) showVersion(c *fiber.Ctx, actor auth.Actor) (out client.PublishedV
 
 func (a *API) planVersion(c *fiber.Ctx, actor auth.Actor) (out client.VersionPlan, err error) {
 	in := versions.Input{Name: c.Query("name")}
-	if in.Revision, err = queriedRevision(c); err != nil {
+	if in.Revision, err = queriedRevision(c, "revision"); err != nil {
 		return out, err
 	}
 	p, err := a.service.Versions.Plan(actor, id(c, "container"), in)

@@ -20,7 +20,7 @@ func newContainer() *cobra.Command {
 	addCommands(cmd, userGroup, newContainerList(), newContainerShow(), newContainerCreate(), newContainerUpdate(),
 		newContainerLogs(), newContainerInstances(), newContainerHistory(), newContainerRollback(),
 		newContainerOpen(), newContainerMove(), newContainerDownload(), newContainerPackages())
-	addCommands(cmd, userGroup, newContainerStatistics())
+	addCommands(cmd, userGroup, newContainerDiff(), newContainerStatistics())
 	addCommands(cmd, userGroup, newContainerPublish(), newContainerVersions(), newContainerWithdraw())
 	addCommands(cmd, userGroup, newContainerExport(), newContainerImport())
 	addCommands(cmd, userGroup, newMakePublic(), newMakePrivate())

@@ -291,7 +291,8 @@ func TestContainerHistory(t *testing.T) {
 	s.as("owner")
 	s.ok("container", "update", "App", "--tag", "2")
 	const date = `\d{4}-\d\d-\d\d \d\d:\d\d:\d\d \S+`
-	require.Regexp(t, `^REVISION +DATE +USER +CHANGED +IMAGE\n2 +`+date+` +owner +tag +-\n1 +`+date+` +owner +- +-\n$`,
+	require.Regexp(t, `^REVISION +DATE +USER +CHANGED +IMAGE +MESSAGE\n2 +`+date+` +owner +tag +nginx:\S+ +-\n1 +`+
+		date+` +owner +- +nginx:latest +-\n$`,
 		s.ok("container", "history", "App"))
 	require.Regexp(t, `Tag +latest\n`, s.ok("container", "history", "App", "--version", "1"))
 	require.Regexp(t, `Tag +latest\n`, s.ok("app", "history", "App", "--revision", "1"))

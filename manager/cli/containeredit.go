@@ -3,6 +3,7 @@ package cli
 import (
 	"encoding/json"
 	"io"
+	"reflect"
 	"slices"
 	"strconv"
 
@@ -111,6 +112,7 @@ func rollsOut(before, after client.Container, in client.SpecInput) bool {
 
 func newContainerUpdate() *cobra.Command {
 	var fields specFlags
+	var message string
 	wait := new(waiting)
 	cmd := overREST(&cobra.Command{
 		Use: "update APP", Short: "Edit an app's settings",
@@ -137,7 +139,10 @@ func newContainerUpdate() *cobra.Command {
 		if mayRestart(in.SpecInput) {
 			warnOfDiscard(cmd, now)
 		}
-		now, err = c.UpdateContainer(cmd.Context(), ids[0], client.ContainerInput{SpecUpdate: in})
+		now, err = c.UpdateContainer(cmd.Context(), ids[0], client.ContainerInput{SpecUpdate: in, Message: message})
+		if err == nil && message != "" && reflect.DeepEqual(now.Revision, before.Revision) {
+			c.warn("Nothing has changed, so there is no new revision and the message was not saved.")
+		}
 		switch {
 		case err != nil || wait.Duration == 0:
 		case rollsOut(before, now, in.SpecInput):
@@ -148,6 +153,7 @@ func newContainerUpdate() *cobra.Command {
 		return output(cmd, c, showContainer)(now, err)
 	})
 	fields.add(cmd)
+	addMessage(cmd, &message)
 	wait.add(cmd)
 	return cmd
 }

@@ -11,6 +11,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"kiosc/cluster/human"
+	"kiosc/cluster/spec"
 	"kiosc/manager/client"
 )
 
@@ -18,8 +19,8 @@ func newContainerHistory() *cobra.Command {
 	var number uint64
 	cmd := overREST(&cobra.Command{
 		Use: "history APP", Short: "List the revisions of an app",
-		Long: "Lists an app's revisions with their images, newest first. With --revision, it shows the\n" +
-			"settings of one revision. Use \"kiosc app rollback\" to restore one.",
+		Long: "Lists an app's revisions with their changes, newest first. With --revision, it shows the\n" +
+			"settings of one revision. Use \"kiosc app diff\" for details, and \"kiosc app rollback\" to restore one.",
 		Example: "  kiosc app history Mice/App\n" +
 			"  kiosc app history Mice/App --revision 2 --json | kiosc app update Mice/App --from -",
 		Args: cobra.ExactArgs(1),
@@ -51,9 +52,12 @@ func showHistory(w io.Writer, all []client.ContainerVersion) error {
 	var rows [][]string
 	for _, v := range all {
 		changed := slices.Clone(v.Changed)
-		if at := slices.Index(changed, "bundle"); at >= 0 && v.Bundle != nil {
-			changed[at] += " " + human.ID(*v.Bundle)
+		if at := slices.Index(changed, "bundle"); at >= 0 && v.Changes != nil && v.Changes.FileCount > 0 {
+			changed = slices.Delete(changed, at, at+1)
+		} else if at >= 0 {
+			changed[at] = "code"
 		}
+		changed = append(changed, changesInBrief(v.Changes)...)
 		if v.Failed {
 			changed = append(changed, "deployment failed")
 		}
@@ -61,8 +65,19 @@ func showHistory(w io.Writer, all []client.ContainerVersion) error {
 			changed = append([]string{fmt.Sprint("rollback to ", *v.Restores)}, changed...)
 		}
 		rows = append(rows, []string{strconv.FormatUint(v.Version, 10), clock(v.Date.Time), orDash(orEmpty(v.User)),
-			orDash(strings.Join(changed, ", ")),
-			markPushed(orDash(human.ID(orEmpty(cmp.Or(v.ImageDigest, v.ImageID)))), v.ImagePushed)})
+			orDash(strings.Join(changed, ", ")), markPushed(revisionImage(v), v.ImagePushed),
+			orDash(orEmpty(v.Message))})
 	}
-	return table(w, "REVISION | DATE | USER | CHANGED | IMAGE", rows)
+	return table(w, "REVISION | DATE | USER | CHANGED | IMAGE | MESSAGE", rows)
+}
+
+func revisionImage(v client.ContainerVersion) string {
+	image := spec.ImageName(v.Repository, v.Tag)
+	if image == spec.StaticImage {
+		return "built-in file server"
+	}
+	if digest := cmp.Or(v.ImageDigest, v.ImageID); digest != nil {
+		image += " " + human.ID(*digest)
+	}
+	return image
 }

@@ -42,7 +42,7 @@ func TestContainerRollback_WaitsForTheRestart(t *testing.T) {
 	require.NoError(t, json.Unmarshal([]byte(stdout), &c))
 	require.Equal(t, managertest.OldDigest, *c.ImageDigest)
 	require.Regexp(t, `Revision +5\nPinned image +sha256:a+\n`, s.ok("container", "show", "App"))
-	require.Regexp(t, `\n3 .* rollback to 1, image_digest +a{12}\n2 .* image_digest +b{12}\n`,
+	require.Regexp(t, `\n3 .* rollback to 1, image_digest +nginx:latest a{12} +-\n2 .* image_digest +\S+ b{12} `,
 		s.ok("container", "history", "App"))
 
 	s.stdin = s.ok("container", "history", "App", "--version", "3", "--json")

@@ -85,6 +85,7 @@ func newDeploy() *cobra.Command {
 		"show the plan and the changed files and settings, and upload nothing")
 	flags.BoolVar(&d.in.UpdatePackages, "update-packages", false,
 		"install the newest packages that the folder allows, instead of keeping their versions")
+	addMessage(cmd, &d.in.Message)
 	wait.add(cmd)
 	wait.Duration = defaultDeployWait
 	limit := flags.Lookup("wait")
@@ -308,6 +309,9 @@ func explainDeployError(err error) error {
 	refused, ok := errors.AsType[*client.Error](err)
 	if ok && strings.HasPrefix(refused.Message, `"update_packages" is not a field`) {
 		return reworded{err, "the manager is too old for --update-packages; ask an administrator to upgrade Kiosc"}
+	}
+	if ok && strings.HasPrefix(refused.Message, `"revision_message" is not a field`) {
+		return reworded{err, "the manager is too old for --message; ask an administrator to upgrade Kiosc"}
 	}
 	if !ok || len(refused.Fields) == 0 {
 		return err

@@ -88,6 +88,14 @@ type ContainerInput struct {
 	SpecUpdate
 	// Template links the container to a site or project template. It does not copy the template's settings.
 	Template string `json:"containertemplatesite,omitempty"`
+	// Message optionally describes the revision that an update creates.
+	Message string `json:"revision_message,omitempty"`
+}
+
+// ContainerUpdate describes the request of an update in the OpenAPI document.
+type ContainerUpdate struct {
+	SpecUpdate
+	Message string `json:"revision_message,omitempty"`
 }
 
 // Action is an operation on a container or an instance.
@@ -139,6 +147,11 @@ type ContainerVersion struct {
 	ImagePushed bool `json:"image_pushed,omitempty"`
 	// Failed marks the revision of a failed deployment.
 	Failed bool `json:"deployment_failed,omitempty"`
+	// Message is the user's description of the revision, if any.
+	Message *string `json:"message"`
+	// Changes names the first files and packages that differ from the preceding revision. It is nil for the oldest
+	// one, and for those that a request had no time to compare.
+	Changes *Changes `json:"changes"`
 	Spec
 }
 

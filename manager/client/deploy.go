@@ -16,6 +16,8 @@ type DeployInput struct {
 	Runtime string `json:"runtime,omitempty"`
 	// Config is the text of kiosc.yaml.
 	Config string `json:"config,omitempty"`
+	// Message optionally describes the revision.
+	Message string `json:"revision_message,omitempty"`
 	// Settings override Config. Variables and secret keys are added to the existing ones.
 	Settings SpecInput `json:"settings,omitzero"`
 	// UpdatePackages installs the newest packages that the folder allows, even if it is unchanged.

@@ -260,6 +260,7 @@ func fillForLayout(k *testbed.Kiosc, b *browser) []string {
 		"/notices/mails/", "/containers/import/", "/project/network/", "/containers/deploy/"} {
 		pages = append(pages, page+project)
 	}
+	pages = append(pages, revisionPages(k, b)...)
 	k.CLI("task", "run", "check")
 	b.visit("/kioscadmin/overview/nodes")
 	pages = append(pages, b.href(`a[href*="/node/detail/"]`))
@@ -267,4 +268,21 @@ func fillForLayout(k *testbed.Kiosc, b *browser) []string {
 	pages = append(pages, b.href(`tbody tr:last-child a[href*="/users/detail/"]`))
 	return append(pages, eval[[]string](b,
 		`[...document.querySelectorAll('[aria-label="Administration"] a')].map((tab) => tab.pathname)`)...)
+}
+
+// revisionPages deploys a report twice, and returns the pages that show its changes.
+func revisionPages(k *testbed.Kiosc, b *browser) []string {
+	var id string
+	for i, table := range []string{"marker-genes-of-the-proximal-tubule.csv", "marker-genes-of-all-clusters.csv"} {
+		dir := b.TempDir()
+		page := fmt.Sprintf("<h1>Quality control</h1>\n\t<p>Run %d</p>\n<a href=%q>%s</a>\n", i, table,
+			strings.Repeat("ACGT", 60))
+		files := map[string]string{"index.html": page, table: "gene,score\n", "plot.png": "\x00\x00" + page}
+		for name, text := range files {
+			require.NoError(b, os.WriteFile(filepath.Join(dir, name), []byte(text), 0o644))
+		}
+		id = strings.TrimSpace(k.CLI("deploy", dir, "--project", k.Project(), "--title", "Quality control", "--quiet",
+			"--wait=2m", "--message", "Add the marker genes from the latest sequencing run"))
+	}
+	return []string{"/containers/history/" + id, "/containers/diff/" + id, "/containers/rollback/" + id}
 }

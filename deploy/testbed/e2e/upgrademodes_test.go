@@ -244,6 +244,7 @@ func (u *upgrade) history() (all []client.ContainerVersion) {
 		u.Get("/containers/api/history/"+c.UUID, &revisions)
 		for _, r := range revisions {
 			r.ImageID, r.ImageDigest = nil, nil
+			r.Changes = nil // earlier releases do not report them
 			all = append(all, r)
 		}
 	}

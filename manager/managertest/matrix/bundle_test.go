@@ -90,6 +90,17 @@ var bundleOperations = []operation{
 		pages: []string{"GET /containers/code/{deployed}", "GET /containers/code/{deployed}/download"},
 	},
 	{
+		name:  "compare revisions",
+		right: auth.ViewLogs,
+		sees:  auth.ViewContainer,
+		call: func(c *cell, a auth.Actor) error {
+			_, err := c.Service.Deploy.Diff(c.ctx, a, c.id("deployed"), 0, 0, "")
+			return err
+		},
+		rest:  []string{"GET /containers/api/diff/{deployed}"},
+		pages: []string{"GET /containers/diff/{deployed}"},
+	},
+	{
 		name:  "list the packages of a revision",
 		right: auth.ViewLogs,
 		sees:  auth.ViewContainer,

@@ -1,6 +1,8 @@
 package apps
 
 import (
+	"context"
+
 	"kiosc/cluster/msg"
 	"kiosc/cluster/state"
 	"kiosc/manager/auth"
@@ -52,6 +54,15 @@ func hasAnonymousVisitors(tx *state.Tx, container string) (bool, error) {
 		return public, err
 	}
 	return tx.ExpectsReviewers(container, timeline.Now())
+}
+
+// RecordCodeDiff records that the actor, whom the caller has authorized, reads the changed files of two revisions.
+func (s *Service) RecordCodeDiff(ctx context.Context, a auth.Actor, c *state.Container, from, to uint64) error {
+	description := msg.New("view the code changes of {container} from revision %d to %d", from, to)
+	if from == 0 {
+		description = msg.New("view the code of {container}, revision %d", to)
+	}
+	return s.cfg.Timeline.RecordRead(ctx, a, ContainerEvent(a, c, CodeDownload.Event, description))
 }
 
 // CheckLogDownload authorizes and records the download of a log, before the response begins.

@@ -29,6 +29,8 @@ type ContainerInput struct {
 	Deploy bool
 	// Draft is the app ID of the actor's state.DeploymentDraft, if a new container comes from one.
 	Draft string
+	// Message optionally describes the revision.
+	Message string
 }
 
 // ContainerView is a container, or one instance of its pool, as an actor sees it.
@@ -316,6 +318,10 @@ func (s *Service) CreateContainer(ctx context.Context, a auth.Actor, project str
 	if err := s.define(a, &c, in, in.Original); err != nil {
 		return c, err
 	}
+	message, err := s.revisionMessage(in.Message)
+	if err != nil {
+		return c, err
+	}
 	created := state.FlatContainer{
 		ID:         c.ID,
 		Project:    project,
@@ -326,7 +332,8 @@ func (s *Service) CreateContainer(ctx context.Context, a auth.Actor, project str
 		ModifiedAt: at,
 	}
 	return timeline.Act[state.Container](ctx, s.cfg.Timeline,
-		&state.ContainerCreated{Container: created, User: a.User.Name, Via: a.Via(), Deploy: in.Deploy, DraftOf: draftOf},
+		&state.ContainerCreated{Container: created, User: a.User.Name, Via: a.Via(), Deploy: in.Deploy, DraftOf: draftOf,
+			Message: message},
 		ContainerEvent(a, &c, "create_container", "create app {container}"))
 }
 
@@ -342,6 +349,10 @@ func (s *Service) UpdateContainer(ctx context.Context, a auth.Actor, id string, 
 	if err := s.define(a, &c, in); err != nil {
 		return c, false, err
 	}
+	message, err := s.revisionMessage(in.Message)
+	if err != nil {
+		return c, false, err
+	}
 	before, e := c.Status.Generation, ContainerEvent(a, &c, "update_container", "update app {container}")
 	if in.Deploy {
 		e = ContainerEvent(a, &c, "deploy_container", "deploy app {container}")
@@ -349,7 +360,7 @@ func (s *Service) UpdateContainer(ctx context.Context, a auth.Actor, id string, 
 	round := c.Round
 	c, err = timeline.Act[state.Container](ctx, s.cfg.Timeline,
 		&state.ContainerUpdated{Container: id, Spec: c.Spec, Secrets: c.Secrets, Template: c.Template,
-			Seen: seen, User: a.User.Name, Via: a.Via(), Time: timeline.Now(), Deploy: in.Deploy}, e)
+			Seen: seen, User: a.User.Name, Via: a.Via(), Time: timeline.Now(), Deploy: in.Deploy, Message: message}, e)
 	return c, c.Status.Generation > before || c.Round > round, err
 }
 

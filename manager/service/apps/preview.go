@@ -33,6 +33,9 @@ func (s *Service) Preview(a auth.Actor, project, id string, in ContainerInput) (
 	if err != nil {
 		return p, err
 	}
+	if _, err := s.revisionMessage(in.Message); err != nil {
+		return p, err
+	}
 	s.maskStored(&before, &in.Spec)
 	p.Input = in
 	ownHeartbeat(&in.Spec, id)

@@ -1,5 +1,5 @@
 // Package deploy creates or updates a container from an uploaded bundle: it selects the runtime, applies kiosc.yaml and
-// begins a state.Deployment. It does not wait for the app to respond.
+// begins a state.Deployment. It does not wait for the app to respond. It also compares what revisions have deployed.
 //
 // Invariants:
 //   - All input is validated before anything changes, and a dry run validates the same way.
@@ -14,11 +14,13 @@ import (
 	"context"
 	"encoding/json"
 	"slices"
+	"strings"
 
 	"kiosc/cluster/bundle"
 	"kiosc/cluster/consensus"
 	"kiosc/cluster/environment/summary"
 	"kiosc/cluster/fault"
+	"kiosc/cluster/limiter"
 	"kiosc/cluster/spec"
 	"kiosc/cluster/state"
 	"kiosc/manager/auth"
@@ -44,10 +46,15 @@ type Service struct {
 	cfg   Config
 	store *state.Store
 	cache noteCache
+
+	summaries summaryCache
+	diffs     *limiter.Limiter // by user ID
 }
 
 // New returns a Service.
-func New(cfg Config) *Service { return &Service{cfg: cfg, store: cfg.Node.Store()} }
+func New(cfg Config) *Service {
+	return &Service{cfg: cfg, store: cfg.Node.Store(), diffs: limiter.New(maxDiffs, maxUserDiffs)}
+}
 
 // Input describes a deployment.
 type Input struct {
@@ -61,6 +68,8 @@ type Input struct {
 	Runtime string
 	// Config is the text of kiosc.yaml.
 	Config string
+	// Message optionally describes the revision.
+	Message string
 	// Settings override Config. They are container fields by their REST names, in the notation of JSON or of the form.
 	Settings map[string]json.RawMessage
 	// UpdatePackages installs the newest packages that the folder allows, instead of keeping their versions.
@@ -136,6 +145,10 @@ func (s *Service) Deploy(ctx context.Context, a auth.Actor, project string, in I
 	r := p.result()
 	r.RuntimeSource, r.MainFileSource = p.runtimeSource(&in), p.mainFileSource()
 	c := p.before
+	// A repeated request has already stored its message.
+	if !r.Created && !r.Changed && !c.Deployment.Trying() && strings.TrimSpace(in.Message) != "" {
+		r.Warnings = append(r.Warnings, apps.MessageDropped)
+	}
 	switch {
 	case in.DryRun:
 		return r, nil

@@ -110,7 +110,7 @@ func (s *Service) plan(ctx context.Context, a auth.Actor, project string, in Inp
 		return nil, err
 	}
 	definition, err := s.define(ctx, p)
-	if err == nil {
+	if definition.Message = in.Message; err == nil {
 		p.Preview, err = s.cfg.Apps.Preview(a, project, p.before.ID, definition)
 	}
 	if err != nil {
