@@ -182,13 +182,13 @@ var commandTable = []commandRow{
 	row[ContentVerified](299, 7, harmless),
 	row[DeploymentDraftSaved](300, 7, harmless),
 	row[VolumeWritten](310, 7, harmless),
-	row[AccessRequested](340, 7, harmless),
-	row[AccessDecided](341, 7),
-	row[StatisticsPruned](330, 7, harmless),
 	row[WatchSet](320, 7, harmless),
 	row[OutageEnded](321, 7, harmless),
 	row[EmailEntered](322, 7, harmless),
 	row[EmailConfirmed](323, 7, harmless),
+	row[StatisticsPruned](330, 7, harmless),
+	row[AccessRequested](340, 7, harmless),
+	row[AccessDecided](341, 7),
 }
 
 // trait is a set of optional properties of a command.
