@@ -6,7 +6,6 @@ import (
 	"io"
 	"net/url"
 	"slices"
-	"strconv"
 	"strings"
 	"time"
 
@@ -76,7 +75,7 @@ func (ui *UI) showStatistics(v *request) error {
 		return err
 	}
 	if download {
-		return sendCSV(v, "visits-"+s.From+"-to-"+s.To+".csv", statisticsRows(s))
+		return sendCSV(v, "visits-"+s.From+"-to-"+s.To+".csv", s.Rows())
 	}
 	if p.appFrame, err = ui.appFrame(v, view, statisticsPath); err != nil {
 		return err
@@ -94,17 +93,6 @@ func (ui *UI) showStatistics(v *request) error {
 	p.Chart = drawVisits(s.From, s.To, p.Own.Days)
 	slices.Reverse(p.Own.Days)
 	return render(v.Ctx, status, p)
-}
-
-func statisticsRows(s client.Statistics) [][]string {
-	rows := [][]string{{"Date (" + s.TimeZone + ")", "App", "Published version", "Visits", "Anonymous visits", "Users"}}
-	for _, series := range s.Series {
-		for _, d := range series.Days {
-			rows = append(rows, []string{d.Date, series.Title, series.Version, strconv.Itoa(d.Visits),
-				strconv.Itoa(d.AnonymousVisits), strconv.Itoa(d.Users)})
-		}
-	}
-	return rows
 }
 
 // visitChart has two SVG paths with a bar for each day. A day is ten units wide, and a visit one unit high.

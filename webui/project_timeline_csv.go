@@ -1,14 +1,12 @@
 package webui
 
 import (
-	"encoding/csv"
-	"fmt"
-	"regexp"
 	"strings"
 	"time"
 
 	"github.com/gofiber/fiber/v2"
 
+	"kiosc/manager/client"
 	"kiosc/manager/service/timeline"
 )
 
@@ -40,19 +38,5 @@ func (ui *UI) downloadTimeline(v *request, project string, f timeline.Filter, zo
 func sendCSV(v *request, name string, rows [][]string) error {
 	v.Attachment(name)
 	v.Set(fiber.HeaderContentType, "text/csv; charset=utf-8")
-	v.Response().AppendBodyString("\ufeff") // Excel reads UTF-8 only after a byte order mark
-	out := csv.NewWriter(v.Response().BodyWriter())
-	for _, row := range rows {
-		for i := range row {
-			row[i] = formula.ReplaceAllString(row[i], "$1'$2")
-		}
-	}
-	if err := out.WriteAll(rows); err != nil {
-		return fmt.Errorf("writing a table: %w", err)
-	}
-	return nil
+	return client.WriteCSV(v.Response().BodyWriter(), rows)
 }
-
-// formula matches the start of a formula, which could send the table's contents elsewhere. Depending on its locale, a
-// spreadsheet starts a cell after a semicolon, tab or line break even inside quotes.
-var formula = regexp.MustCompile(`((?:^|[;\t\r\n])[\p{Z}\p{C}"]*)([-=+@－＝＋＠])`)

@@ -12,6 +12,7 @@ import (
 
 func newContainerStatistics() *cobra.Command {
 	var from, to string
+	var asCSV bool
 	cmd := overREST(&cobra.Command{
 		Use: "statistics APP", Short: "Show an app's daily visits and users",
 		Long: "Shows the usage statistics of an app and its published versions. Days without visits are omitted. " +
@@ -24,11 +25,16 @@ func newContainerStatistics() *cobra.Command {
 			return err
 		}
 		return output(cmd, c, func(w io.Writer, s client.Statistics) error {
+			if asCSV {
+				return client.WriteCSV(w, s.Rows())
+			}
 			return showStatistics(w, cmd.ErrOrStderr(), s)
 		})(c.Statistics(cmd.Context(), ids[0], from, to))
 	})
 	cmd.Flags().StringVar(&from, "from", "", "first `DAY`, such as 2026-01-31 (default: a period of 30 days)")
 	cmd.Flags().StringVar(&to, "to", "", "last `DAY` (default: today)")
+	cmd.Flags().BoolVar(&asCSV, "csv", false, "print CSV for a spreadsheet")
+	cmd.MarkFlagsMutuallyExclusive("json", "csv")
 	return cmd
 }
 

@@ -1,6 +1,9 @@
 package client
 
-import "context"
+import (
+	"context"
+	"strconv"
+)
 
 // Statistics are the usage statistics of an app and its published versions, or of one published version.
 type Statistics struct {
@@ -12,6 +15,18 @@ type Statistics struct {
 	CountedSince *string `json:"counted_since"`
 	// Series starts with the requested app or published version.
 	Series []StatisticsSeries `json:"series"`
+}
+
+// Rows returns a header and a row for each day of each series, for WriteCSV.
+func (s Statistics) Rows() [][]string {
+	rows := [][]string{{"Date (" + s.TimeZone + ")", "App", "Published version", "Visits", "Anonymous visits", "Users"}}
+	for _, series := range s.Series {
+		for _, d := range series.Days {
+			rows = append(rows, []string{d.Date, series.Title, series.Version, strconv.Itoa(d.Visits),
+				strconv.Itoa(d.AnonymousVisits), strconv.Itoa(d.Users)})
+		}
+	}
+	return rows
 }
 
 // StatisticsSeries has the visits to one app or one published version.
@@ -44,4 +59,31 @@ type StatisticsDay struct {
 func (c *Client) Statistics(ctx context.Context, container, from, to string) (Statistics, error) {
 	return call[Statistics](ctx, c,
 		get("/containers/api/statistics/{container}", container).param("from", from).param("to", to))
+}
+
+// Ranking lists the site's used or unused apps and published versions in a period that ends today.
+type Ranking struct {
+	// From and CountedSince are as in Statistics.
+	From         string  `json:"from"`
+	CountedSince *string `json:"counted_since"`
+	// Containers has the most visited first, or the longest unused.
+	Containers []Rank `json:"containers"`
+}
+
+// Rank is an app or a published version in a Ranking.
+type Rank struct {
+	Container    string `json:"container"`
+	Title        string `json:"title"`
+	IsVersion    bool   `json:"is_version"`
+	Project      string `json:"project"`
+	ProjectTitle string `json:"project_title"`
+	Visits       int    `json:"visits"`
+	// DateAccess is the time of the last request of any kind, except those of reviewers. It is nil if there was none.
+	DateAccess  *Time `json:"date_access"`
+	DateCreated Time  `json:"date_created"`
+}
+
+// Ranking returns the most used or the unused apps of the last days (30 for 0), for administrators.
+func (c *Client) Ranking(ctx context.Context, days int, unused bool) (Ranking, error) {
+	return call[Ranking](ctx, c, get("/containers/api/site-statistics").param("days", days).param("unused", unused))
 }

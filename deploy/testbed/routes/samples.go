@@ -170,6 +170,7 @@ var samples = []Sample{
 	{routes: `GET /containers/(api/)?packages/`, fields: "?revision=1"},
 	{routes: `GET /containers/(api/)?statistics/`, fields: "?from=2026-01-01&?to=2026-01-31"},
 	{routes: `GET /containers/statistics/`, fields: "?format="},
+	{routes: `GET /containers/api/site-statistics`, fields: "?days=7&?unused=true"},
 	{routes: `GET /kioscadmin/overview/statistics`, fields: "?days=7&?unused=true&?find=&?page=1"},
 	{routes: `GET /containers/(api/)?diff/`, fields: "?from=1&?to=1&?path="},
 	{routes: `POST /containers/publish/`, Level: 6},

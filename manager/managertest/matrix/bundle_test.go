@@ -130,6 +130,7 @@ var bundleOperations = []operation{
 			_, err := c.Service.Apps.Ranking(a, 30, true, slices.Clone)
 			return err
 		},
+		rest:  []string{"GET /containers/api/site-statistics"},
 		pages: []string{"GET /kioscadmin/overview/statistics"},
 	},
 }

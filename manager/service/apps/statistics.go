@@ -125,11 +125,14 @@ func (s *Service) Ranking(a auth.Actor, days int, unused bool, pick func([]Rank)
 	if err := a.CheckAdmin(); err != nil {
 		return out, err
 	}
+	if days < 1 || days > maxPeriod {
+		return out, fault.Field("days", msg.New("Ensure this value is between %d and %d.", 1, maxPeriod))
+	}
 	entries, err := s.Entries(a, WithVersions)
 	if err != nil {
 		return out, err
 	}
-	out.From = FirstOfLast(min(max(days, 1), maxPeriod))
+	out.From = FirstOfLast(days)
 	inPeriod := func(t time.Time) bool { return t.Local().Format(time.DateOnly) >= out.From }
 	err = s.store.View(func(tx *state.Tx) (err error) {
 		out.CountedSince = tx.StatisticsSince()
