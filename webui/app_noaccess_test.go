@@ -69,6 +69,9 @@ func TestAccessRequest_ApprovedInOneStep(t *testing.T) {
 			require.Equal(t, http.StatusNotFound, s.get("outsider", lobby).status, "a GET approves nothing")
 			require.Equal(t, http.StatusFound, s.post("owner", approve, "user", s.Users["outsider"]).status)
 			require.Contains(t, s.get("outsider", "/notices/").body, `href="`+lobby+`"`)
+			settings := "/notices/mails/" + s.Project
+			require.NotContains(t, s.get("outsider", "/notices/").body, settings, "a guest cannot open them")
+			require.Contains(t, s.get("owner", "/notices/").body, settings)
 			require.Equal(t, http.StatusOK, s.get("outsider", "/containers/detail/"+app).status)
 			require.NotContains(t, s.get("owner", members).body, "Access requests")
 		})

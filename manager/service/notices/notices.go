@@ -51,7 +51,8 @@ func (s *Service) List(a auth.Actor) (list []Received, err error) {
 	}
 	err = s.each(a, func(tx *state.Tx, n *state.Notice) error {
 		view, err := viewFor(tx, a, n, s.cfg.Address)
-		hasSettings := n.Project != "" && (!n.Watched || a.Check(tx, n.Project, auth.ViewLogs) == nil)
+		forGuests := n.Watched || accessRights[n.Kind] != "" // sees has checked ViewLogs for all others
+		hasSettings := n.Project != "" && (!forGuests || a.Check(tx, n.Project, auth.ViewLogs) == nil)
 		list = append(list, Received{view, n.Read, hasSettings})
 		return err
 	})
