@@ -111,6 +111,8 @@ func TestEnteredRule_EqualsTheCleanRule(t *testing.T) {
 		`app.py '"x"'`:                      `app.py /"x"/`,
 		`app.py "/api/"`:                    `app.py //api//`,
 		`package.json "express"`:            `package.json "express"`,
+		`renv.lock "shiny"`:                 `renv.lock "shiny"`,
+		`Pipfile.lock "dash"`:               `Pipfile.lock "dash"`,
 		"*.R #* @get":                       "*.R #* @get",
 		"```\r\n# note\r\napp.R\r\n```":     "# note\napp.R",
 	} {

@@ -18,6 +18,7 @@ var (
 		`(["“”„«»][^"“”«»]*["“”«»]|['‘’‚][^'‘’]*['‘’]|\S+)(?:\s+(.*))?$`)
 	notAGlob     = regexp.MustCompile(`^[!^` + quotes + `]|[,;|:{}]|\\\.|\$$|^` + codeExtension + `$`)
 	windowsSlash = regexp.MustCompile(`\\+([^\[\]?\\])`)
+	jsonFile     = regexp.MustCompile(`(?i)(?:\.json|renv\.lock|pipfile\.lock)$`)
 
 	withFlags   = regexp.MustCompile(`^/(.+)/([gims]{1,2})$`)
 	ruleComment = regexp.MustCompile(`(?:^|\s)(?:#(?:$|[^'*!|])|//\s)`) // not the markers of R and of scripts
@@ -73,7 +74,7 @@ func enteredLine(typed string) (lines []string, wrong msg.Text) {
 			return nil, "Write one file pattern per line, such as app.py or *.html, and a space before the text. " +
 				"Put a name with special characters in quotes."
 		}
-		text, wrong := enteredText(parts[3], strings.HasSuffix(glob, ".json"))
+		text, wrong := enteredText(parts[3], jsonFile.MatchString(glob))
 		if wrong != "" {
 			return nil, wrong
 		}
