@@ -57,7 +57,7 @@ func parseConfig(raw []byte) (c config, err error) {
 		return c, configError(wrong)
 	}
 	var problems []msg.Text
-	r := reader{budget: maxExpanded, lines: strings.Split(text, "\n")}
+	r := reader{budget: maxExpanded, lines: yamlLineBreak.Split(text, -1)}
 	for key, value := range r.entries(root) {
 		if wrong := c.add(&r, key, value); wrong != "" && len(r.problems) == 0 {
 			problems = append(problems, atLine(key.Line, wrong))

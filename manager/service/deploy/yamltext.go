@@ -15,6 +15,8 @@ var (
 	hashInText     = regexp.MustCompile(`^#[^\s#]`)
 	shellVariable  = regexp.MustCompile(`^(?:\w+=)?\$\{\w[^}]*\}$`)
 	quotedAssigned = regexp.MustCompile(`^\w+=["'“„‘].*["'”“’]$`)
+	// yamlLineBreak matches what the parser counts in line numbers. Text from word processors has the rare ones.
+	yamlLineBreak = regexp.MustCompile(`\r\n|[\r\n\x{85}\x{2028}\x{2029}]`)
 	// escapedPath matches what the escapes of double quotes make of C:\temp or data\new.csv.
 	escapedPath = regexp.MustCompile(`^[A-Za-z]:[\t\n\r]|[\a\x08\f\v\x1b\x{85}]|^\S+[\t\n\r]\S*\.\w+$`)
 )
@@ -46,7 +48,7 @@ func (r *reader) text(n *yaml.Node) string {
 			"single quotes.")
 	case shellVariable.MatchString(text):
 		r.warn(n, "Kiosc does not expand shell variables. Enter the value, or use --env.")
-	case quotedAssigned.MatchString(text):
+	case r.isItem && quotedAssigned.MatchString(text):
 		r.warn(n, "In a list, the quotes after = are part of the value. Remove them, or write NAME: 'value'.")
 	}
 	return text

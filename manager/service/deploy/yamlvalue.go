@@ -24,6 +24,8 @@ type reader struct {
 	// field is the setting that is being read, and isText whether its values are free text.
 	field  string
 	isText bool
+	// isItem means that the scalar that is being read is an item of a list.
+	isItem bool
 }
 
 const hashValue msg.Text = "The value is empty, because # starts a comment. Put the value in single quotes, or add a " +
@@ -92,7 +94,9 @@ func (r *reader) json(n *yaml.Node, depth, textDepth int) json.RawMessage {
 			if depth == 0 && item.Kind == yaml.MappingNode {
 				itemDepth++
 			}
+			r.isItem = item.Kind == yaml.ScalarNode
 			parts = append(parts, r.json(item, depth+1, itemDepth))
+			r.isItem = false
 		}
 		return slices.Concat([]byte("["), bytes.Join(parts, []byte(",")), []byte("]"))
 	case yaml.MappingNode:
