@@ -11,8 +11,8 @@ import (
 	"kiosc/cluster/msg"
 	"kiosc/cluster/state"
 	"kiosc/manager/auth"
+	"kiosc/manager/control/appstatus"
 	"kiosc/manager/service/apps"
-	"kiosc/manager/service/apps/appstatus"
 	"kiosc/manager/service/site"
 	"kiosc/manager/service/volumes"
 )

@@ -10,8 +10,8 @@ import (
 	"kiosc/cluster/fault"
 	"kiosc/cluster/msg"
 	"kiosc/cluster/state"
+	"kiosc/manager/control/appstatus"
 	"kiosc/manager/service/apps"
-	"kiosc/manager/service/apps/appstatus"
 	"kiosc/manager/service/site"
 )
 

@@ -9,8 +9,8 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"kiosc/manager/control/appstatus"
 	"kiosc/manager/managertest"
-	"kiosc/manager/service/apps/appstatus"
 )
 
 // shownStatus matches the status on a tile or in a badge.

@@ -8,9 +8,9 @@ import (
 	"kiosc/cluster/spec"
 	"kiosc/cluster/state"
 	"kiosc/manager/auth"
+	"kiosc/manager/control/appstatus"
 	"kiosc/manager/locale"
 	"kiosc/manager/service/apps"
-	"kiosc/manager/service/apps/appstatus"
 )
 
 // problem is a failure as cause and remedy.

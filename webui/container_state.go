@@ -12,9 +12,9 @@ import (
 	"kiosc/cluster/msg"
 	"kiosc/cluster/state"
 	"kiosc/manager/auth"
+	"kiosc/manager/control/appstatus"
 	"kiosc/manager/locale"
 	"kiosc/manager/service/apps"
-	"kiosc/manager/service/apps/appstatus"
 )
 
 // liveState is what changes of a container while people look at it. Its JSON is what the pages' scripts, and those

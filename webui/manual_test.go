@@ -252,7 +252,9 @@ func TestManual_SearchAnswersCommonQuestions(t *testing.T) {
 	s := newSite(t)
 	for question, section := range map[string]string{
 		"Install as a service":  "install#install-as-a-service-on-debian-or-ubuntu",
-		"Back up":               "backups",
+		"Back up":               "backups#back-up-your-site",
+		"recover file":          "volumes#recover-a-file",
+		"deployment failed":     "troubleshooting#deployment-failed",
 		"HTTPS":                 "install#https",
 		"Single sign-on":        "users#single-sign-on-sso-with-openid-connect",
 		"SSO":                   "users#single-sign-on-sso-with-openid-connect",

@@ -7,8 +7,8 @@ import (
 	"unicode/utf8"
 
 	"kiosc/cluster/msg"
+	"kiosc/manager/control/appstatus"
 	"kiosc/manager/service/apps"
-	"kiosc/manager/service/apps/appstatus"
 )
 
 // usualStatuses always have a filter. The others have one only while an app in the list has them.

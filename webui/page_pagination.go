@@ -8,8 +8,8 @@ import (
 	"strings"
 
 	"kiosc/cluster/msg"
+	"kiosc/manager/control/appstatus"
 	"kiosc/manager/service/apps"
-	"kiosc/manager/service/apps/appstatus"
 )
 
 // perPage is how many rows a list shows at once: browsers need seconds to lay out a thousand.

@@ -10,7 +10,7 @@ import (
 	"kiosc/cluster/msg"
 	"kiosc/cluster/state"
 	"kiosc/manager/auth"
-	"kiosc/manager/service/apps/appstatus"
+	"kiosc/manager/control/appstatus"
 	"kiosc/manager/service/projects"
 )
 

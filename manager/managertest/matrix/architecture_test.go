@@ -16,7 +16,7 @@ import (
 // exist.
 func TestTheArchitectureNamesEachPackage(t *testing.T) {
 	root := os.DirFS(repository)
-	page, err := fs.ReadFile(root, "docs/architecture.md")
+	page, err := fs.ReadFile(root, "docs/internals/architecture.md")
 	require.NoError(t, err)
 	_, tree, _ := strings.Cut(string(page), "```")
 	tree, _, _ = strings.Cut(tree, "```")

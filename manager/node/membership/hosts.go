@@ -4,7 +4,7 @@ import (
 	"slices"
 
 	"kiosc/cluster/state"
-	"kiosc/manager/service/apps/appstatus"
+	"kiosc/manager/control/appstatus"
 	"kiosc/manager/service/site"
 )
 

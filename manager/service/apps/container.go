@@ -14,7 +14,7 @@ import (
 	"kiosc/cluster/spec"
 	"kiosc/cluster/state"
 	"kiosc/manager/auth"
-	"kiosc/manager/service/apps/appstatus"
+	"kiosc/manager/control/appstatus"
 	"kiosc/manager/service/timeline"
 )
 

@@ -6,7 +6,7 @@ import (
 	"kiosc/cluster/fault"
 	"kiosc/cluster/state"
 	"kiosc/manager/auth"
-	"kiosc/manager/service/apps/appstatus"
+	"kiosc/manager/control/appstatus"
 	"kiosc/manager/service/timeline"
 )
 

@@ -6,7 +6,7 @@ import (
 
 	"kiosc/cluster/state"
 	"kiosc/manager/auth"
-	"kiosc/manager/service/apps/appstatus"
+	"kiosc/manager/control/appstatus"
 )
 
 // Entry is a container in a list. Unlike a ContainerView, it is cheap enough to build for the whole site.

@@ -4,7 +4,7 @@ import (
 	"kiosc/cluster/fault"
 	"kiosc/cluster/state"
 	"kiosc/manager/auth"
-	"kiosc/manager/service/apps/appstatus"
+	"kiosc/manager/control/appstatus"
 )
 
 // StatusReader returns the reader with which other services get the same statuses as this one.

@@ -8,7 +8,7 @@ package data
 import (
 	"kiosc/cluster/consensus"
 	"kiosc/cluster/state"
-	"kiosc/manager/service/apps/appstatus"
+	"kiosc/manager/control/appstatus"
 	"kiosc/manager/service/timeline"
 )
 

@@ -13,7 +13,7 @@ import (
 	"kiosc/cluster/state"
 	"kiosc/manager/auth"
 	"kiosc/manager/client"
-	"kiosc/manager/service/apps/appstatus"
+	"kiosc/manager/control/appstatus"
 	"kiosc/manager/service/timeline"
 )
 

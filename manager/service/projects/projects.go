@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"kiosc/cluster/state"
-	"kiosc/manager/service/apps/appstatus"
+	"kiosc/manager/control/appstatus"
 	"kiosc/manager/service/timeline"
 )
 
