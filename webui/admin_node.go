@@ -7,11 +7,11 @@ import (
 
 	"github.com/gofiber/fiber/v2"
 
+	"kiosc/cluster/appstatus"
 	"kiosc/cluster/human"
 	"kiosc/cluster/msg"
 	"kiosc/cluster/state"
 	"kiosc/manager/auth"
-	"kiosc/manager/control/appstatus"
 	"kiosc/manager/service/apps"
 	"kiosc/manager/service/site"
 	"kiosc/manager/service/volumes"

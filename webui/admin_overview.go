@@ -7,10 +7,10 @@ import (
 
 	"github.com/gofiber/fiber/v2"
 
+	"kiosc/cluster/appstatus"
 	"kiosc/cluster/fault"
 	"kiosc/cluster/msg"
 	"kiosc/cluster/state"
-	"kiosc/manager/control/appstatus"
 	"kiosc/manager/service/apps"
 	"kiosc/manager/service/site"
 )

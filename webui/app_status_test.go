@@ -9,7 +9,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
-	"kiosc/manager/control/appstatus"
+	"kiosc/cluster/appstatus"
 	"kiosc/manager/managertest"
 )
 

@@ -4,11 +4,11 @@ import (
 	"slices"
 	"strings"
 
+	"kiosc/cluster/appstatus"
 	"kiosc/cluster/msg"
 	"kiosc/cluster/spec"
 	"kiosc/cluster/state"
 	"kiosc/manager/auth"
-	"kiosc/manager/control/appstatus"
 	"kiosc/manager/locale"
 	"kiosc/manager/service/apps"
 )

@@ -9,10 +9,10 @@ import (
 
 	"github.com/gofiber/fiber/v2"
 
+	"kiosc/cluster/appstatus"
 	"kiosc/cluster/msg"
 	"kiosc/cluster/state"
 	"kiosc/manager/auth"
-	"kiosc/manager/control/appstatus"
 	"kiosc/manager/locale"
 	"kiosc/manager/service/apps"
 )

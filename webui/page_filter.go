@@ -6,8 +6,8 @@ import (
 	"unicode"
 	"unicode/utf8"
 
+	"kiosc/cluster/appstatus"
 	"kiosc/cluster/msg"
-	"kiosc/manager/control/appstatus"
 	"kiosc/manager/service/apps"
 )
 

@@ -7,8 +7,8 @@ import (
 	"strconv"
 	"strings"
 
+	"kiosc/cluster/appstatus"
 	"kiosc/cluster/msg"
-	"kiosc/manager/control/appstatus"
 	"kiosc/manager/service/apps"
 )
 

@@ -3,8 +3,8 @@ package membership
 import (
 	"slices"
 
+	"kiosc/cluster/appstatus"
 	"kiosc/cluster/state"
-	"kiosc/manager/control/appstatus"
 	"kiosc/manager/service/site"
 )
 

@@ -9,12 +9,12 @@ import (
 
 	"github.com/google/uuid"
 
+	"kiosc/cluster/appstatus"
 	"kiosc/cluster/fault"
 	"kiosc/cluster/msg"
 	"kiosc/cluster/spec"
 	"kiosc/cluster/state"
 	"kiosc/manager/auth"
-	"kiosc/manager/control/appstatus"
 	"kiosc/manager/service/timeline"
 )
 

@@ -3,10 +3,10 @@ package apps
 import (
 	"context"
 
+	"kiosc/cluster/appstatus"
 	"kiosc/cluster/fault"
 	"kiosc/cluster/state"
 	"kiosc/manager/auth"
-	"kiosc/manager/control/appstatus"
 	"kiosc/manager/service/timeline"
 )
 

@@ -4,9 +4,9 @@ import (
 	"cmp"
 	"slices"
 
+	"kiosc/cluster/appstatus"
 	"kiosc/cluster/state"
 	"kiosc/manager/auth"
-	"kiosc/manager/control/appstatus"
 )
 
 // Entry is a container in a list. Unlike a ContainerView, it is cheap enough to build for the whole site.

@@ -1,10 +1,10 @@
 package apps
 
 import (
+	"kiosc/cluster/appstatus"
 	"kiosc/cluster/fault"
 	"kiosc/cluster/state"
 	"kiosc/manager/auth"
-	"kiosc/manager/control/appstatus"
 )
 
 // StatusReader returns the reader with which other services get the same statuses as this one.

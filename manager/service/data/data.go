@@ -6,9 +6,9 @@
 package data
 
 import (
+	"kiosc/cluster/appstatus"
 	"kiosc/cluster/consensus"
 	"kiosc/cluster/state"
-	"kiosc/manager/control/appstatus"
 	"kiosc/manager/service/timeline"
 )
 

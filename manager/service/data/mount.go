@@ -7,13 +7,13 @@ import (
 	"strconv"
 	"strings"
 
+	"kiosc/cluster/appstatus"
 	"kiosc/cluster/datamount"
 	"kiosc/cluster/fault"
 	"kiosc/cluster/msg"
 	"kiosc/cluster/state"
 	"kiosc/manager/auth"
 	"kiosc/manager/client"
-	"kiosc/manager/control/appstatus"
 	"kiosc/manager/service/timeline"
 )
 

@@ -8,13 +8,13 @@ import (
 	"strconv"
 	"strings"
 
+	"kiosc/cluster/appstatus"
 	"kiosc/cluster/msg"
 	"kiosc/cluster/notation"
 	"kiosc/cluster/spec"
 	"kiosc/cluster/state"
 	"kiosc/manager/auth"
 	"kiosc/manager/client"
-	"kiosc/manager/control/appstatus"
 	"kiosc/manager/service/timeline"
 )
 

@@ -7,11 +7,11 @@ import (
 
 	"github.com/google/uuid"
 
+	"kiosc/cluster/appstatus"
 	"kiosc/cluster/fault"
 	"kiosc/cluster/msg"
 	"kiosc/cluster/state"
 	"kiosc/manager/auth"
-	"kiosc/manager/control/appstatus"
 	"kiosc/manager/service/timeline"
 	"kiosc/manager/web/markdown"
 )

@@ -8,8 +8,8 @@ import (
 	"log/slog"
 	"time"
 
+	"kiosc/cluster/appstatus"
 	"kiosc/cluster/state"
-	"kiosc/manager/control/appstatus"
 	"kiosc/manager/service/timeline"
 )
 
