@@ -266,6 +266,9 @@ func (vs *Volumes) present(r VolumeRef, node string, started bool, at time.Time)
 			err = errors.Join(err, vs.protectAdopted(r, at))
 		}
 	}
+	if vs.tx.FeatureLevel() >= Level7 { // a lost volume can still list its new home as a conflict
+		h.dropCopy(node)
+	}
 	h.Reserved, h.Lost = false, false
 	return errors.Join(err, h.save(vs.tx), vs.tx.endFailover(r, at))
 }
