@@ -19,7 +19,7 @@ func TestCompletion(t *testing.T) {
 		"member add Mice |":          "contributor\nguest\nouts",
 		"member add Mice outsider |": "owner\ndelegate\n",
 		"file put Mice |":            ":0\n", // files of this machine
-		"container st|":              "start\tStart apps\nstop\tStop apps\n",
+		"container sto|":             "stop\tStop apps\n",
 		"app stop |":                 "Mice/My app\trunning\n:4\n",
 		"logs |":                     "Mice/My app\trunning\n:4\n",
 		"cont|":                      "container\tManage apps\n:4\n",

@@ -57,9 +57,9 @@ func TestContainerList(t *testing.T) {
 	s := newSite(t)
 	app := s.Running("App")
 	other := s.Container("Other")
-	list := "APP           UUID      STATUS   NODE      IMAGE\n" +
-		"Mice / Other  " + other[:8] + "  initial  -         nginx:latest\n" +
-		"Mice / App    " + app[:8] + "  running  docker-1  nginx:latest\n"
+	list := "APP           UUID      STATUS       NODE      IMAGE\n" +
+		"Mice / Other  " + other[:8] + "  not started  -         nginx:latest\n" +
+		"Mice / App    " + app[:8] + "  running      docker-1  nginx:latest\n"
 	require.Equal(t, list, s.ok("container", "ls"))
 	require.Equal(t, list, s.ok("container", "ls", "Mice"))
 	require.Equal(t, other+"\n"+app+"\n", s.ok("container", "ls", "-q"))
@@ -116,8 +116,8 @@ func TestContainerActions(t *testing.T) {
 	}{{"pause", state.Paused}, {"unpause", state.Running}, {"restart", state.Running}, {"update-image", state.Running},
 		{"stop", state.Exited}, {"start", state.Running}} {
 		done := s.host(app, step.to)
-		require.Contains(t, s.ok("container", step.action, "Mice/App", "--wait"), "  "+string(step.to)+"  ",
-			step.action)
+		status := strings.Replace(string(step.to), "exited", "stopped", 1)
+		require.Contains(t, s.ok("container", step.action, "Mice/App", "--wait"), "  "+status+"  ", step.action)
 		done()
 	}
 	s.host(app, state.Failed)
@@ -204,7 +204,7 @@ func TestContainerFields(t *testing.T) {
 		"--memory-limit", "2g", "--keep-prefix",
 		"--volumes", "a:/a", "--volumes", "b:/b", "--environment", `{"N": 1.50, "A": "x"}`, "-e", "A=y=z",
 		"--environment-secret-keys", "A", "--gpus", "all")
-	for _, row := range []string{`Status +initial`, `Image +nginx`, `Memory limit +2 GiB`,
+	for _, row := range []string{`Status +not started`, `Image +nginx`, `Memory limit +2 GiB`,
 		`Keep the path prefix +true`, `Volumes +a:/a b:/b`,
 		`Environment variables +\{   "A": "<masked>",   "N": 1.50 \}`, `GPUs +all`} {
 		require.Regexp(t, `\n`+row+`\n`, shown)

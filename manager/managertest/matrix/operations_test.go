@@ -47,6 +47,7 @@ const (
 	ownProjects       // not those from upstream
 	both              // projects and categories
 	ownBoth           // not those from upstream
+	closedBoth        // not those that every user can open
 	categories        // alone
 	once              // anywhere: it is of no project
 )
@@ -59,6 +60,8 @@ func (k kind) has(p *scope) bool {
 		return !p.category && !p.upstream
 	case ownBoth:
 		return !p.upstream
+	case closedBoth:
+		return p.public == ""
 	case categories:
 		return p.category
 	case once:

@@ -1,6 +1,7 @@
 package matrix_test
 
 import (
+	"bytes"
 	"flag"
 	"fmt"
 	"go/parser"
@@ -202,6 +203,7 @@ func TestPagesDoNotTestInstanceModes(t *testing.T) {
 		for _, file := range files {
 			source, err := os.ReadFile(file)
 			require.NoError(t, err)
+			source = bytes.ReplaceAll(source, []byte("appstatus.OnDemand"), nil) // a status, not a mode
 			if name := instanceMode.Find(source); name != nil && !strings.HasSuffix(file, "_test.go") {
 				t.Errorf("%s uses %s; add what the page needs to apps.PageView", file, name)
 			}

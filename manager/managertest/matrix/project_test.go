@@ -171,19 +171,19 @@ var memberOperations = []operation{
 			return err
 		},
 		rest: []string{"GET /project/api/access-requests/list/{project}"}},
-	{name: "approve an access request", right: auth.UpdateMembers, in: both,
+	{name: "approve an access request", right: auth.UpdateMembers, in: closedBoth,
 		call: func(c *cell, a auth.Actor) error {
 			_, err := c.Service.Projects.ApproveAccess(c.ctx, a, c.place.id, c.id("requester"), "")
 			return err
 		},
 		rest:  []string{"POST /project/api/access-requests/approve/{project}/{requester} {}"},
 		pages: []string{"POST /project/members/approve/{project} user={requester}"}},
-	{name: "approve a delegate", right: auth.UpdateDelegates, in: both,
+	{name: "approve a delegate", right: auth.UpdateDelegates, in: closedBoth,
 		call: func(c *cell, a auth.Actor) error {
 			_, err := c.Service.Projects.ApproveAccess(c.ctx, a, c.place.id, c.id("requester"), state.Delegate)
 			return err
 		}},
-	{name: "decline an access request", right: auth.UpdateMembers, in: both,
+	{name: "decline an access request", right: auth.UpdateMembers, in: closedBoth,
 		call: func(c *cell, a auth.Actor) error {
 			return c.Service.Projects.DeclineAccess(c.ctx, a, c.place.id, c.id("requester"))
 		},
