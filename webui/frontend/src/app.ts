@@ -82,7 +82,7 @@ document.addEventListener("keydown", (e) => {
   }
 });
 
-const spec = document.querySelector<HTMLTextAreaElement>("textarea[name=environment]")?.form;
+const spec = document.querySelector<HTMLTextAreaElement>("textarea[name=volumes]")?.form;
 if (spec) startSpec(spec);
 
 // Otherwise the form could publish another revision than the one that appears selected.
