@@ -33,6 +33,10 @@ func TestRevisions_ShowMessagesAndChanges(t *testing.T) {
 	rollback := s.get("contributor", "/containers/rollback/"+app.ID+"?revision=1").body
 	require.Regexp(t, `(?s)First &lt;draft&gt;.*>Removed<.*>a&amp;b.txt<.*>Added<.*>old.txt<`, rollback)
 	require.NotContains(t, history+rollback, human.ID(app.Spec.Bundle))
+	require.Contains(t, rollback, "This image is part of Kiosc")
+	require.NotRegexp(t, "pinned|No image was recorded|registry digest", rollback)
+	require.Regexp(t, `(?s)Built-in file server.*data-field="revision"><a [^>]+>3<`,
+		s.get("contributor", "/containers/detail/"+app.ID).body)
 
 	diff := "/containers/diff/" + app.ID + "?from=1&to=2"
 	require.Contains(t, s.get("contributor", diff).body, "<del>-&lt;h1&gt;one</del><ins>&#43;&lt;h1&gt;two</ins>")

@@ -204,6 +204,8 @@ type detailState struct {
 	Redeploy redeploy `json:"redeploy,omitempty"`
 	// Instances is the number of running instances of a pool, in words.
 	Instances string `json:"instances,omitempty"`
+	// Revision is the number of the current revision, which changes if a deployment fails.
+	Revision uint64 `json:"revision,omitempty"`
 	// Blocked is the HTML of the blocked destinations.
 	Blocked string `json:"blocked,omitempty"`
 	// Operations is the HTML of the active operations.
@@ -224,6 +226,9 @@ func (ui *UI) detailState(l locale.Language, a auth.Actor, view apps.ContainerVi
 	} else {
 		if !view.Page().ShowsDocker {
 			s.Instances = l.Text(view.Location())
+		}
+		if view.Rights[auth.ViewLogs] {
+			s.Revision = view.Revision
 		}
 		all.Build = ui.buildWarnings(a, view)
 		err = detailTemplate.part(&html, l, "alerts", all)

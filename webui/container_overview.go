@@ -10,6 +10,7 @@ import (
 	"github.com/gofiber/fiber/v2"
 
 	"kiosc/cluster/msg"
+	"kiosc/cluster/spec"
 	"kiosc/manager/auth"
 	"kiosc/manager/service/apps"
 	"kiosc/manager/service/files"
@@ -127,6 +128,9 @@ func imageOf(view *apps.ContainerView) msg.Text {
 	if view.PushedImage {
 		return msg.New("%s (pushed)", view.Spec().Image())
 	}
+	if view.Spec().Image() == spec.StaticImage {
+		return "Built-in file server"
+	}
 	return msg.Verbatim(view.Spec().Image())
 }
 
@@ -141,7 +145,7 @@ func (ui *UI) aboutRows(view apps.ContainerView) []detailRow {
 	}
 	if view.Revision != 0 && view.Rights[auth.ViewLogs] {
 		rows = append(rows, detailRow{Label: "Revision", Value: msg.Verbatim(strconv.FormatUint(view.Revision, 10)),
-			Href: revisionsPath + view.Container.ID})
+			Key: "revision", Href: revisionsPath + view.Container.ID})
 	}
 	rows = append(rows, detailRow{Label: "Last used", Time: ui.date(view.LastAccess), By: view.LastVisitor},
 		detailRow{Label: "Modified", Time: ui.date(view.Container.ModifiedAt)})

@@ -24,6 +24,7 @@ type rollbackPage struct {
 	Image, Hash    string
 	Local, Pushed  bool
 	FileServer     bool
+	OwnImage       bool // each Docker host builds the image, so a pin has no effect
 	Message        string
 	Restart        msg.Text
 	DroppedSecrets string
@@ -79,6 +80,7 @@ func (ui *UI) renderRollback(v *request, status int, refusal msg.Text) error {
 			crumb{"Revisions", "/containers/history/" + c.ID}),
 		Image:          target.Image(),
 		FileServer:     target.Image() == spec.StaticImage,
+		OwnImage:       spec.BuiltOnEachHost(target.Image()),
 		Message:        target.Message,
 		Hash:           target.Resolved.Hash(),
 		Local:          target.Resolved.Digest == "",
@@ -148,7 +150,7 @@ func rollbackText(plan *apps.RollbackPlan) msg.Text {
 
 // pinNotice explains a pinned image to the users who can see the history.
 func pinNotice(view apps.ContainerView) msg.Text {
-	if view.Status().Pinned.ID == "" || !view.Page().RevisionsTab {
+	if view.Status().Pinned.ID == "" || !view.Page().RevisionsTab || spec.BuiltOnEachHost(view.Spec().Image()) {
 		return ""
 	}
 	return msg.New("A rollback pinned the image to %s, regardless of the pull policy. To unpin it, select Update "+

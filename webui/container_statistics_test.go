@@ -89,7 +89,7 @@ func TestStatistics_RankAndExpire(t *testing.T) {
 	}
 	body := s.get("root", "/kioscadmin/overview/statistics?unused=true").body
 	require.Contains(t, body, "has not counted any visits yet")
-	require.Contains(t, body, "Newer than the period")
+	require.Contains(t, body, "Created in this period")
 
 	now := time.Now().UTC()
 	s.Do(&state.AppsAccessed{Accesses: []state.Access{{Container: scripted, User: "owner", First: now, Last: now}}})

@@ -111,7 +111,8 @@ func (ui *UI) invitePage(v *request) (p invitePage, view projects.View, err erro
 		return p, view, err
 	}
 	role := field{Name: "role", Label: "Role", Kind: "select", Value: v.Query("role", string(state.Guest)),
-		Help: "Guests can open apps, contributors can also create them, and delegates can also manage members."}
+		Help: "Viewers see no apps, guests can open them, contributors can also create them, and delegates can also " +
+			"manage members."}
 	for _, r := range givable(view) {
 		role.Options = append(role.Options, option{string(r), msg.Enum(r)})
 	}

@@ -38,7 +38,7 @@ export function startDetail(root: HTMLElement): void {
         if (field.parentElement) field.parentElement.hidden = !value;
         continue;
       }
-      setText(field, value === null || value === undefined ? "" : String(value));
+      setText(field.querySelector("a") ?? field, value === null || value === undefined ? "" : String(value));
     }
     const progress = live(root, "progress");
     if (progress) {

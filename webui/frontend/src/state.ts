@@ -28,6 +28,8 @@ export interface LiveState {
   redeploy?: "first" | "only";
   // The number of running instances in words, if the app has a pool.
   instances?: string;
+  // The number of the current revision, for users who can see the revisions.
+  revision?: number;
   // The HTML of the blocked destinations, if there are any.
   blocked?: string;
   // The HTML of the active operations, if there are any.

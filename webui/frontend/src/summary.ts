@@ -63,7 +63,8 @@ export function startSummary(form: HTMLFormElement, volumes: Entries): void {
       row?.lastElementChild?.replaceChildren(text);
     }
     // An app with a read-only file system has no files to lose.
-    warning.hidden = valueOf(form, "volumes") !== "" || valueOf(form, "read_only_root") !== "";
+    warning.hidden = valueOf(form, "volumes") !== "" || valueOf(form, "read_only_root") !== "" ||
+      valueOf(form, "repository") === "kiosc.invalid/static"; // the built-in file server saves nothing
     add.hidden = !applicable(form).volumes;
   };
   add.addEventListener("click", () => {
