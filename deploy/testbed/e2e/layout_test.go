@@ -4,6 +4,7 @@ package e2e_test
 
 import (
 	"cmp"
+	"context"
 	"encoding/json"
 	"errors"
 	"flag"
@@ -18,6 +19,7 @@ import (
 	"sync"
 	"testing"
 
+	cdppage "github.com/chromedp/cdproto/page"
 	"github.com/chromedp/chromedp"
 	"github.com/stretchr/testify/require"
 
@@ -120,8 +122,14 @@ func TestPagesFitAndCanBeRead(t *testing.T) {
 	axe, err := os.ReadFile("../../../webui/frontend/node_modules/axe-core/axe.min.js")
 	require.NoError(t, err)
 	pages := fillForLayout(k, b)
+	b.do(chromedp.ActionFunc(func(ctx context.Context) error {
+		_, err := cdppage.AddScriptToEvaluateOnNewDocument(`window.uncaught = [];
+			addEventListener("error", (e) => e.error && window.uncaught.push(e.message))`).Do(ctx)
+		return err
+	}))
 	for _, page := range pages {
 		b.fits(page, widths)
+		require.Empty(t, eval[[]string](b, "window.uncaught"), "script errors on %s", page)
 		b.readable(page, string(axe))
 	}
 	b.do(chromedp.EmulateViewport(360, 800))
