@@ -14,6 +14,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"kiosc/cluster/state"
+	"kiosc/manager/managertest"
 	"kiosc/webui"
 )
 
@@ -27,7 +28,7 @@ type follower struct {
 
 func (s *testSite) follow(user, path string, headers ...string) *follower {
 	s.T.Helper()
-	ctx, stop := context.WithTimeout(context.Background(), 15*time.Second)
+	ctx, stop := context.WithTimeout(context.Background(), managertest.Patience)
 	s.T.Cleanup(stop)
 	r, err := http.NewRequestWithContext(ctx, http.MethodGet, "http://"+s.Addr+path, nil)
 	require.NoError(s.T, err)
@@ -145,7 +146,7 @@ func TestEventsEnd(t *testing.T) {
 	name, _ := f.next()
 	require.Empty(t, name)
 	other.stop() // the browser goes
-	require.Eventually(t, func() bool { return s.ui.OpenStreams() == 0 }, 10*time.Second, 10*time.Millisecond)
+	require.Eventually(t, func() bool { return s.ui.OpenStreams() == 0 }, managertest.Patience, 10*time.Millisecond)
 	require.Equal(t, 401, s.get("guest", path).status)
 }
 
@@ -218,7 +219,7 @@ func TestEvents_OfSeveralPagesInOneStream(t *testing.T) {
 	until(0, "ended", "401")
 	until(1, "ended", "401")
 	require.False(t, f.in.Scan() && strings.HasPrefix(f.in.Text(), "data"), "nothing is left to follow")
-	require.Eventually(t, func() bool { return s.ui.OpenStreams() == 0 }, 10*time.Second, 10*time.Millisecond)
+	require.Eventually(t, func() bool { return s.ui.OpenStreams() == 0 }, managertest.Patience, 10*time.Millisecond)
 
 	nobody := s.follow("", "/events?"+ask.Encode())
 	require.Contains(t, nobody.rest(), `"data":401`)

@@ -60,6 +60,18 @@ func (f *fixture) awaitOutagesEnd() {
 	require.Eventually(f.T, func() bool { return len(f.outages()) == 0 }, managertest.Patience, time.Millisecond)
 }
 
+// awaitSent waits until the state knows of a user's emails, so that the next leader does not send them again.
+func (f *fixture) awaitSent(name string) {
+	require.Eventually(f.T, func() (sent bool) {
+		f.View(func(tx *state.Tx) error {
+			unsent, err := tx.UnsentNotices()
+			sent = len(unsent[f.Users[name]]) == 0
+			return err
+		})
+		return sent
+	}, managertest.Patience, time.Millisecond)
+}
+
 func (f *fixture) watch(name, app string, watching bool) {
 	require.NoError(f.T, f.Service.Apps.SetWatching(f.T.Context(), f.actor(name), app, watching))
 }
@@ -84,6 +96,7 @@ func TestWatchers_CrashLoopAndRecovery(t *testing.T) {
 	got := f.mail()
 	require.Equal(t, [2]string{"contributor@example.org", "Atlas is down"}, [2]string{got.To, got.Subject})
 	require.Contains(t, got.Text, "exit code 3")
+	f.awaitSent("contributor")
 	stop()
 	f.Report(app, state.Running)
 	f.lead()
