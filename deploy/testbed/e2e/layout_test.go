@@ -4,7 +4,6 @@ package e2e_test
 
 import (
 	"cmp"
-	"context"
 	"encoding/json"
 	"errors"
 	"flag"
@@ -122,11 +121,10 @@ func TestPagesFitAndCanBeRead(t *testing.T) {
 	axe, err := os.ReadFile("../../../webui/frontend/node_modules/axe-core/axe.min.js")
 	require.NoError(t, err)
 	pages := fillForLayout(k, b)
-	b.do(chromedp.ActionFunc(func(ctx context.Context) error {
-		_, err := cdppage.AddScriptToEvaluateOnNewDocument(`window.uncaught = [];
-			addEventListener("error", (e) => e.error && window.uncaught.push(e.message))`).Do(ctx)
-		return err
-	}))
+	_, err = chromedp.Call(b.ctx, cdppage.AddScriptToEvaluateOnNewDocument,
+		cdppage.AddScriptToEvaluateOnNewDocumentParams{Source: `window.uncaught = [];
+			addEventListener("error", (e) => e.error && window.uncaught.push(e.message))`})
+	require.NoError(t, err)
 	for _, page := range pages {
 		b.fits(page, widths)
 		require.Empty(t, eval[[]string](b, "window.uncaught"), "script errors on %s", page)
