@@ -124,8 +124,16 @@ func (s *testSite) follow(v state.VolumeRef, lead func(id string), args ...strin
 		defer close(done)
 		stdout, stderr, code = s.run(args...)
 	}()
-	require.Eventually(s.T, func() bool { t := s.TransferOf(v); return t.Active() }, managertest.Patience,
-		time.Millisecond)
+	deadline := time.After(managertest.Patience)
+	for t := s.TransferOf(v); !t.Active(); t = s.TransferOf(v) {
+		select {
+		case <-done:
+			s.T.Fatalf("%v exited with %d before its transfer began: %s", args, code, stderr)
+		case <-deadline:
+			s.T.Fatalf("%v began no transfer", args)
+		case <-time.After(10 * time.Millisecond):
+		}
+	}
 	lead(s.TransferOf(v).ID)
 	<-done
 	return stdout, stderr, code
@@ -139,7 +147,7 @@ func TestVolumeTransfers_ExitWithTheirOutcome(t *testing.T) {
 	require.Zero(t, code, stderr)
 	require.Equal(t, "The volume was moved to docker-2.\n", stdout)
 
-	s.stdin = string(make([]byte, 2*managertest.MaxBody))
+	s.stdin = string(make([]byte, managertest.MaxBody+1024))
 	require.Contains(t, s.refused(1, "volume", "import", "Mice", "data", "-"), "--force")
 	_, stderr, code = s.follow(v, func(id string) {
 		require.Len(t, s.hosts.Staged()[id], len(s.stdin))
