@@ -134,7 +134,7 @@ func newQuotaSet() *cobra.Command {
 	cmd.Flags().StringVar(&in.VolumeMax, "volume-max", "", "maximum size limit of a volume, or none")
 	cmd.Flags().StringVar(&in.LayerDefault, "layer-default", "", "default size limit of a writable layer, or none")
 	cmd.Flags().StringVar(&in.LayerMax, "layer-max", "", "maximum size limit of a writable layer, or none")
-	groupFlags(cmd, "Disk limit flags", "volume-default", "volume-max", "layer-default", "layer-max")
+	groupFlags(cmd, "Disk limits", "volume-default", "volume-max", "layer-default", "layer-max")
 	cmd.MarkFlagsOneRequired("running", "cpus", "memory", "files", "images", "volume-default", "volume-max",
 		"layer-default", "layer-max", "cpu-default", "memory-default")
 	return cmd

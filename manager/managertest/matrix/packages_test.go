@@ -19,7 +19,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-var update = flag.Bool("update", false, "draw the packages in docs/internals/CONTRIBUTING.md anew")
+var update = flag.Bool("update", false, "regenerate the package list in docs/internals/CONTRIBUTING.md")
 
 const (
 	repository = "../../.."
