@@ -17,7 +17,7 @@ APT_LOCK := flock --close --timeout 3600 deploy/need
 NEED_LOCKED := $(APT_LOCK) deploy/need
 
 .PHONY: run build image dist dist-check assets test test-fast lint bench bench-proxy bench-report e2e soak \
-	screenshots manual-images e2e-needs fuzz cli clean
+	vm-test screenshots manual-images e2e-needs fuzz cli clean
 
 run: build ## build kiosc and start it on the local Docker Engine
 	@deploy/need docker
@@ -103,6 +103,13 @@ soak: build e2e-needs ## run a cluster under load with fault injection (SOAK=30m
 	$(GOTEST) -tags e2e,soak -count 1 -timeout 24h ./deploy/testbed/e2e -run TestSoak -soak $(SOAK) -seed $(SEED)
 	$(MAKE) fuzz
 
+VM_TESTS ?= .
+vm-test: build ## install the package on Debian 13 under QEMU and test it there (slow; needs root and x86-64)
+	@deploy/need qemu-system-x86_64=qemu-system-x86 qemu-img=qemu-utils mmdebstrap=mmdebstrap mke2fs=e2fsprogs \
+		ssh-keygen=openssh-client systemctl=systemd
+	TESTBED_PROGRAM=$(abspath $(PROGRAM)) go test -vet=off -tags vm -count 1 -timeout 4h -v ./deploy/testbed/vm \
+		-run '$(VM_TESTS)'
+
 FUZZ ?= 5m
 fuzz: build e2e-needs ## fuzz commands, encodings and requests (FUZZ=5m each, SEED=1)
 	go test -vet=off -timeout 24h ./cluster/state -run RandomSequences -soak $(FUZZ) -seed $(SEED)
@@ -131,9 +138,9 @@ e2e-needs: ## install the prerequisites of make e2e: packages, two Docker Engine
 
 lint: webui/frontend/node_modules/.package-lock.json .ci/lint/node_modules/.package-lock.json ## run static checks
 	@! gofmt -l . | grep -v /node_modules/ >&2 || { echo 'Run gofmt on these files.' >&2; exit 1; }
-	go vet -tags e2e,soak,screenshots,lint ./...
+	go vet -tags e2e,soak,screenshots,vm,lint ./...
 	$(MAKE) cli
-	go run $(STATICCHECK) -tags e2e,soak,screenshots,lint ./...
+	go run $(STATICCHECK) -tags e2e,soak,screenshots,vm,lint ./...
 	go run ./deploy/lint vulns go run $(GOVULNCHECK) -format json -db $(VULNDB) ./...
 	@$(NEED_LOCKED) shellcheck=shellcheck git=git
 	go run ./deploy/lint scripts
