@@ -99,6 +99,8 @@ type Config struct {
 	ContainerdRoot string
 	LogCheck       time.Duration // how often a silent log is compared with what Docker has; 0 for 10 s
 	Logger         *slog.Logger
+	// Context replaces Host, if it is set.
+	Context *Context
 }
 
 // Engine is one Docker Engine. Its methods may be called from any goroutine.
@@ -156,17 +158,28 @@ func check(ctx context.Context, docker *client.Client) error {
 	case err == nil:
 		return nil
 	case errors.Is(err, os.ErrPermission):
-		return fmt.Errorf("%w: permission denied for %s; add this user to the docker group or run as root",
-			ErrUnavailable, docker.DaemonHost())
+		return errPermission(docker.DaemonHost())
 	default:
 		return fmt.Errorf("%w at %s; start Docker, or set DOCKER_HOST to its address", ErrUnavailable,
 			docker.DaemonHost())
 	}
 }
 
+func errPermission(host string) error {
+	return fmt.Errorf("%w: permission denied for %s; add this user to the docker group or run as root", ErrUnavailable,
+		host)
+}
+
+func (cfg Config) connect() (*client.Client, error) {
+	if cfg.Context != nil {
+		return cfg.Context.connect()
+	}
+	return connect(cfg.Host)
+}
+
 // Open connects with the Docker Engine and finds out how containers are reached.
 func Open(ctx context.Context, cfg Config) (*Engine, error) {
-	docker, err := connect(cfg.Host)
+	docker, err := cfg.connect()
 	if err != nil {
 		return nil, err
 	}

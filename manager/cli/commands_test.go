@@ -154,10 +154,11 @@ func TestAdministration_LeavesItsEvents(t *testing.T) {
 func TestGreeting_NamesTheSourceOfThePassword(t *testing.T) {
 	first, later, _ := administered(t)
 	var text strings.Builder
-	cli.Greet(&text, first, "data")
+	cli.Greet(&text, first, "data", "unix:///docker.sock")
 	require.Contains(t, text.String(), "Password: the value of KIOSC_ADMIN_PASSWORD\n")
 	require.NotContains(t, text.String(), passphrase)
-	cli.Greet(&text, later, "data")
+	cli.Greet(&text, later, "data", "unix:///docker.sock")
+	require.Contains(t, text.String(), "Docker:   unix:///docker.sock\n")
 	require.Contains(t, text.String(), "Password: unchanged\n")
 }
 

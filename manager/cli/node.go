@@ -109,6 +109,8 @@ func newDev() *cobra.Command {
 		Short: "Run a single-node site on the local Docker Engine",
 		Long: "Runs a manager and an agent in one process, using the local Docker Engine. On the first start, it " +
 			"creates the user admin and a \"Demo\" project, and prints the password.\n\n" +
+			"The engine is that of --docker-host, DOCKER_HOST, DOCKER_CONTEXT or the current Docker context, in this " +
+			"order. A data directory keeps the context of its first start.\n\n" +
 			"Ctrl-C stops Kiosc. Its apps keep running, and Kiosc finds them again on the next start.",
 		Example: "  kiosc dev\n  kiosc dev --listen 127.0.0.1:9000 --data-dir /var/lib/kiosc\n  " +
 			"KIOSC_ADMIN_PASSWORD=secret-words kiosc dev",
@@ -123,9 +125,11 @@ func runDev(cmd *cobra.Command, v *settings.Values) error {
 	ctx, cancel := context.WithCancel(cmd.Context())
 	defer cancel()
 	// Asked first, so that a machine without Docker hears of it before anything is made.
-	if err := engine.Check(ctx, v.Engine.Host); err != nil {
+	docker, err := findDevDocker(cmd, v)
+	if err != nil {
 		return err
 	}
+	v.Engine.Context = docker.context
 	logger, done := newLogger(cmd, v)
 	defer done()
 	cfg := managerConfig(v, logger)
@@ -144,7 +148,10 @@ func runDev(cmd *cobra.Command, v *settings.Values) error {
 		defer running.Done()
 		served <- m.Run(ctx)
 	}()
-	greet(cmd.ErrOrStderr(), m, v.DataDir)
+	if err := docker.remember(); err != nil {
+		return err
+	}
+	greet(cmd.ErrOrStderr(), m, v.DataDir, docker.shown)
 	running.Add(1)
 	worked := make(chan error, 1)
 	go func() {
@@ -196,7 +203,7 @@ func quiet(ctx context.Context, err error) error {
 	return err
 }
 
-func greet(w io.Writer, m *manager.Manager, dataDir string) {
+func greet(w io.Writer, m *manager.Manager, dataDir, docker string) {
 	fmt.Fprintf(w, "\n  Kiosc is running at %s\n  User:     %s\n", m.URL(), bootstrap.AdminName)
 	switch {
 	case m.FirstPassword != "":
@@ -209,7 +216,7 @@ func greet(w io.Writer, m *manager.Manager, dataDir string) {
 	if apps := m.AppURL(); apps != "" {
 		fmt.Fprintf(w, "  Apps:     %s   (browsers are redirected there)\n", apps)
 	}
-	fmt.Fprintf(w, "  Data:     %s\n  Press Ctrl-C to stop. Apps keep running.\n\n", dataDir)
+	fmt.Fprintf(w, "  Docker:   %s\n  Data:     %s\n  Press Ctrl-C to stop. Apps keep running.\n\n", docker, dataDir)
 }
 
 func newManager() *cobra.Command {
