@@ -15,13 +15,29 @@ VULNDB ?= https://vuln.go.dev
 # not inherit the lock.
 APT_LOCK := flock --close --timeout 3600 deploy/need
 NEED_LOCKED := $(APT_LOCK) deploy/need
+NEED_NPM := command -v npm >/dev/null || \
+	{ echo 'npm is missing: install Node.js 18 or newer to build the web UI' >&2; exit 1; }
 
 .PHONY: run build image dist dist-check assets test test-fast lint bench bench-proxy bench-report e2e soak \
 	vm-test screenshots manual-images e2e-needs fuzz cli clean
 
-run: build ## build kiosc and start it on the local Docker Engine
-	@deploy/need docker
+# This is checked while make reads the file, because cmd.exe can run neither the recipes nor uname and find.
+ifneq ($(filter run,$(or $(MAKECMDGOALS),run)),)
+ifneq ($(if $(filter Windows_NT,$(OS)),Windows,$(shell uname -s)),Linux)
+$(error Kiosc's server needs Linux. Run "make run" in a Linux virtual machine, or in WSL 2 on Windows. To use an \
+	existing site from this computer, build the CLI with "make cli" (in cmd.exe or PowerShell: "go build"), then run \
+	"kiosc login URL")
+endif
+endif
+
+# build is no prerequisite, so that the checks come first, also with -j. go list fails if Go is too old.
+run: ## build kiosc and start it on the local Docker Engine
+	@command -v go >/dev/null || { echo 'go is missing: install Go 1.26 or newer to build Kiosc' >&2; exit 1; }
+	@go list -m >/dev/null
+	@$(MAKE) --no-print-directory -q assets || $(NEED_NPM)
+	@DOCKER_HOST="$${KIOSC_DOCKER_HOST:-$$DOCKER_HOST}" deploy/need docker
 	@deploy/need restic=restic || echo 'Continuing without restic, so volume snapshots are off.' >&2
+	@$(MAKE) --no-print-directory build
 	exec bin/kiosc dev
 
 GO_LDFLAGS = -s -w -X kiosc/manager/cli.Version=$(VERSION) $$(TZ=UTC git log -1 --date=format-local:%FT%TZ \
@@ -55,7 +71,7 @@ webui/assets/dist/manifest.json: webui/frontend/node_modules/.package-lock.json 
 	cd webui/frontend && npm run build
 
 %/node_modules/.package-lock.json: %/package-lock.json
-	@command -v npm >/dev/null || { echo 'npm is missing: install Node.js 18 or newer to build the web UI' >&2; exit 1; }
+	@$(NEED_NPM)
 	cd $* && npm ci --no-audit --no-fund
 	@touch $@
 

@@ -25,7 +25,8 @@ func TestNeedInstallsOnlyWhereItMay(t *testing.T) {
 	run := func(cmd *exec.Cmd, env string) (out, did string, err error) {
 		t.Helper()
 		os.Remove(done)
-		cmd.Env = append(os.Environ(), "PATH="+bin+":"+os.Getenv("PATH"), "DONE="+done, "DOCKER_HOST=", env)
+		cmd.Env = append(os.Environ(), "PATH="+bin+":"+os.Getenv("PATH"), "DONE="+done, "DOCKER_HOST=",
+			"DOCKER_CONTEXT=", "DOCKER_CONFIG="+bin, env)
 		raw, err := cmd.CombinedOutput()
 		all, _ := os.ReadFile(done)
 		return string(raw), string(all), err
@@ -54,10 +55,14 @@ func TestNeedInstallsOnlyWhereItMay(t *testing.T) {
 		require.Equal(t, installs, did != "")
 	}
 
+	config := t.TempDir()
+	require.NoError(t, os.WriteFile(config+"/config.json", []byte("{\n\t\"currentContext\": \"desktop\"\n}"), 0o600))
 	for env, want := range map[string]string{
 		"KIOSC_NO_INSTALL=1":          "KIOSC_NO_INSTALL is set; install one and start the Docker Engine manually",
 		"USER_ID=1000":                `run "sudo `,
 		"DOCKER_HOST=unix:///nowhere": "cannot connect to Docker at unix:///nowhere",
+		"DOCKER_CONTEXT=rootless":     `cannot connect to the Docker context "rootless"`,
+		"DOCKER_CONFIG=" + config:     `cannot connect to the Docker context "desktop"`,
 	} {
 		out, did, err = need(env, "docker", "no-such-program=one")
 		require.Error(t, err, env)
