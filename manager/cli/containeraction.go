@@ -3,6 +3,7 @@ package cli
 import (
 	"errors"
 	"fmt"
+	"slices"
 
 	"github.com/spf13/cobra"
 
@@ -76,11 +77,23 @@ func (c *connection) printSome(cmd *cobra.Command, ids []string, some []int) err
 	}
 	var shown []*container
 	for _, i := range some {
-		for _, one := range all {
-			if one.UUID == ids[i] {
-				shown = append(shown, one)
-			}
+		if at := slices.IndexFunc(all, func(one *container) bool { return one.UUID == ids[i] }); at >= 0 {
+			shown = append(shown, all[at])
+			continue
 		}
+		// The list omits published versions.
+		one, err := c.Container(cmd.Context(), ids[i])
+		if client.IsNotFound(err) {
+			continue
+		} else if err != nil {
+			return err
+		}
+		raw := c.response
+		projects, err := c.projectPaths(cmd.Context())
+		if err != nil {
+			return err
+		}
+		shown = append(shown, &container{Container: one, titles: append(projects[one.Project], one.Title), raw: raw})
 	}
 	return c.printContainers(cmd.OutOrStdout(), shown)
 }

@@ -47,6 +47,10 @@ func TestContainerPublish_UntilWithdrawal(t *testing.T) {
 	require.Contains(t, s.refused(1, "container", "publish", "App", "v2"), "the disk is unreadable")
 
 	require.NotContains(t, s.ok("container", "ls"), "v1")
+	require.Regexp(t, `Mice.*App.* `+v.UUID[:8], s.ok("container", "start", v.UUID))
+	s.Report(v.UUID, state.Running)
+	require.Contains(t, s.ok("container", "stop", v.UUID, "--json"), `"`+v.UUID+`"`)
+	s.Report(v.UUID, state.Exited)
 	require.Contains(t, s.refused(1, "container", "rm", "App"), "published versions: old, v1")
 	require.Contains(t, s.refused(1, "container", "update", v.UUID, "--tag", "2"), "cannot be changed")
 	require.Contains(t, s.refused(1, "container", "withdraw", "App", "v1"), "add --force")
