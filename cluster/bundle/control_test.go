@@ -47,7 +47,7 @@ func TestIgnoreFile_MisnamedStopsTheDeployment(t *testing.T) {
 		".kioscignore.rtfd/TXT.rtf", ".kioscignore.yml", ".kioscignore.md", "kioscignore", "kioscignore.txt",
 		"_kioscignore", ".kiosc-ignore", ".kiosc_ignore", "kiosc.ignore", ".kioscignore ", " .kioscignore",
 		".kioscignore.", ".kioscignore copy", ".kioscignore (1)", " - Kopie.kioscignore", "Copy of .kioscignore",
-		".kioskignore", ".kioscingore.txt", ".kiosc\u200bignore", "．ｋｉｏｓｃｉｇｎｏｒｅ", "..kioscignore.icloud",
+		".kioskignore", ".kioscingore.txt", ".kiosc\u200bignore", "．ｋｉｏｓｃｉｇｎｏｒｅ",
 		"data/.kioscignore", "data/.Kioscignore.txt"} {
 		for _, other := range [][]string{nil, {".kioscignore", ".*\n*.txt\n.kioscignore"}} {
 			_, err := deployBoth(t, append(other, name, "*.csv", "data/patients.csv", "1")...)

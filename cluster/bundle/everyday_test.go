@@ -77,15 +77,10 @@ func TestSkipRules_DropTheFilesOfDesktops(t *testing.T) {
 	require.Equal(t, []string{"Icon", "cost$.csv"}, published)
 }
 
-func TestScan_ExplainsPlaceholdersAndLegacyFolders(t *testing.T) {
+func TestScan_ExplainsLegacyFolders(t *testing.T) {
 	dir := t.TempDir()
-	require.NoError(t, os.WriteFile(filepath.Join(dir, ".counts.csv.icloud"), nil, 0o600))
-	f, err := bundle.Scan(os.DirFS(dir))
-	require.NoError(t, err)
-	require.Contains(t, f.Warning.String(), "iCloud placeholders: .counts.csv.icloud")
-
 	require.NoError(t, os.Mkdir(filepath.Join(dir, "Gr\xf6\xdfe"), 0o700))
-	_, err = bundle.Scan(os.DirFS(dir))
+	_, err := bundle.Scan(os.DirFS(dir))
 	require.ErrorContains(t, err, "Gr?e is not in UTF-8")
 }
 

@@ -159,6 +159,15 @@ func (f *Filter) visit(e visited) (why msg.Text, err error) {
 		}
 		return "", nil
 	}
+	// The rules apply to the file that a placeholder stands for. A pattern such as .* must not hide that it is missing.
+	if original, ok := PlaceholderFor(e.name); ok && !e.dir {
+		r := f.match(original, false)
+		if r == nil || r.reason == "" || isControlFile(original) {
+			return "", errPlaceholder(original)
+		}
+		f.kept[e.name] = false
+		return r.reason, nil
+	}
 	r := f.match(e.name, e.dir)
 	if r != nil {
 		why = r.reason

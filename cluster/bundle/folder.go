@@ -43,7 +43,7 @@ type Folder struct {
 	Skipped []Skip
 	// Config is the text of kiosc.yaml in UTF-8, if there is one.
 	Config string
-	// Warning is about guessed encodings and missing content. The caller must show it.
+	// Warning is about guessed encodings. The caller must show it.
 	Warning msg.Text
 
 	entries map[string]Entry
@@ -72,15 +72,17 @@ func ScanNamed(fsys fs.FS, folder string) (Folder, error) {
 	var skipped []Skip
 	err = fs.WalkDir(fsys, ".", func(name string, d fs.DirEntry, err error) error {
 		if err != nil || name == "." {
-			return err
+			return ErrUnreadable(name, err)
 		}
 		has := func(marker string) bool { _, err := fs.Lstat(fsys, path.Join(name, marker)); return err == nil }
 		isEnvironment := d.IsDir() && slices.ContainsFunc(environmentMarkers, has)
-		why, err := filter.visit(visited{name: norm.NFC.String(name), dir: d.IsDir(), environment: isEnvironment})
+		junction := IsJunction(d.Type(), func() (fs.FileInfo, error) { return fs.Stat(fsys, name) })
+		dir := d.IsDir() || junction
+		why, err := filter.visit(visited{name: norm.NFC.String(name), dir: dir, environment: isEnvironment})
 		if err != nil {
 			return err
 		} else if why != "" {
-			if skipped = append(skipped, skipOf(name, d.IsDir(), why)); d.IsDir() {
+			if skipped = append(skipped, skipOf(name, dir, why)); d.IsDir() {
 				return fs.SkipDir
 			}
 			return nil
@@ -88,11 +90,14 @@ func ScanNamed(fsys fs.FS, folder string) (Folder, error) {
 		if !fs.ValidPath(name) { // such a folder cannot be opened
 			return CheckPath(name)
 		}
+		if junction {
+			return fmt.Errorf("%s is a junction; replace it with a copy, or list it in %s", name, IgnoreFile)
+		}
 		info, err := d.Info()
 		if err != nil {
-			return err
+			return ErrUnreadable(name, err)
 		}
-		mode := info.Mode()
+		mode := PlainMode(info.Mode())
 		if isControlFile(name) {
 			mode = followedMode(fsys, name)
 		}
@@ -144,13 +149,13 @@ func followedMode(fsys fs.FS, name string) fs.FileMode {
 	if err != nil {
 		return fs.ModeIrregular
 	}
-	return info.Mode().Type()
+	return PlainMode(info.Mode()).Type()
 }
 
 func entryOf(fsys fs.FS, name string, mode fs.FileMode, size int64) Entry {
 	return Entry{Name: norm.NFC.String(name), Mode: mode, Size: size, Open: func() (io.ReadCloser, error) {
 		if mode&fs.ModeSymlink == 0 {
-			return fsys.Open(name)
+			return OpenLocal(fsys.Open, name)
 		}
 		target, err := fs.ReadLink(fsys, name)
 		return io.NopCloser(strings.NewReader(filepath.ToSlash(target))), err
@@ -261,10 +266,12 @@ func (f *File) read(e Entry, add func(io.Reader) (oci.Blob, error)) error {
 		return err
 	}
 	defer r.Close()
-	content, err := add(io.LimitReader(r, e.Size+1))
+	var start magic
+	content, err := add(io.TeeReader(io.LimitReader(r, e.Size+1), &start))
 	if err == nil && content.Size != e.Size {
-		err = msg.Error(msg.New("the file %s changed while it was being read", e.Name))
+		err = msg.Error(msg.New("the file %s changed while it was being read; wait until it is saved or synced, then "+
+			"try again", e.Name))
 	}
-	f.Digest, f.Size, f.Executable = content.Digest, content.Size, e.Mode&0o100 != 0
+	f.Digest, f.Size, f.Executable = content.Digest, content.Size, IsExecutable(e.Mode, start)
 	return err
 }

@@ -36,12 +36,12 @@ type codeSource struct {
 func openSource(ctx context.Context, path string) (*codeSource, error) {
 	if info, err := os.Stat(path); err != nil {
 		return nil, wrongUsage(fmt.Sprintf("cannot read %q: %v", path, errors.Unwrap(err)))
-	} else if !info.IsDir() && !info.Mode().IsRegular() {
+	} else if !info.IsDir() && !isFile(info) {
 		return nil, wrongUsage(fmt.Sprintf("%q is neither a folder nor a regular file", path))
 	}
 	file, err := os.Open(path)
 	if err != nil {
-		return nil, err
+		return nil, bundle.ErrUnreadable(path, err)
 	}
 	s := &codeSource{close: file.Close}
 	if err := s.scan(ctx, file); err != nil {
@@ -71,6 +71,10 @@ func (s *codeSource) scan(ctx context.Context, file *os.File) error {
 		s.dir, s.outerIgnore = path, outerIgnoreFile(path)
 		return err
 	}
+	// A zip file that cannot be downloaded from the cloud would otherwise be reported as damaged.
+	if _, err := file.ReadAt(make([]byte, min(info.Size(), 1)), 0); err != nil {
+		return bundle.ErrUnreadable(s.name, err)
+	}
 	name, extension := s.name, filepath.Ext(s.name)
 	s.name = strings.TrimSuffix(name, extension)
 	content := func() *io.SectionReader { return io.NewSectionReader(file, 0, info.Size()) }
@@ -93,6 +97,7 @@ func (s *codeSource) scan(ctx context.Context, file *os.File) error {
 type dirFS interface {
 	fs.ReadDirFS
 	fs.ReadLinkFS
+	fs.StatFS
 }
 
 // cancelableFS lets Ctrl-C end a scan at the next file.

@@ -11,6 +11,9 @@ var (
 // ManagerConfig is what "kiosc manager" makes of its settings.
 var ManagerConfig = managerConfig
 
+// ArchiveFile adds an entry to the archive of "kiosc volume put".
+var ArchiveFile = archiveFile
+
 // Run runs a command with an environment, standard input and output of its own.
 var Run = run
 

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
-	"io/fs"
 	"os"
 	"path"
 	"path/filepath"
@@ -12,6 +11,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"kiosc/cluster/bundle"
 	"kiosc/manager/client"
 )
 
@@ -95,13 +95,16 @@ func (p *uploadPlan) add(source, parent, name string) error {
 func (p *uploadPlan) addContent(folder, to string) error {
 	entries, err := os.ReadDir(folder)
 	if err != nil {
-		return err
+		return bundle.ErrUnreadable(folder, err)
 	}
 	for _, entry := range entries {
 		source := filepath.Clean(folder) + string(filepath.Separator) + entry.Name() // never just "-"
 		// A link to a folder can form a cycle, and reading a pipe can block forever.
-		if info, err := os.Stat(source); err == nil && !entry.IsDir() && info.Mode()&fs.ModeType != 0 {
+		if info, err := os.Stat(source); err == nil && !entry.IsDir() && !isFile(info) {
 			return fmt.Errorf("%s is a special file or a link to a folder; move it out of the folder", source)
+		}
+		if err := checkDownloaded(source, entry.IsDir()); err != nil {
+			return err
 		}
 		if err := p.add(source, to, entry.Name()); err != nil {
 			return err
@@ -118,9 +121,9 @@ func (c *connection) put(cmd *cobra.Command, p project, all []*file, u upload) (
 	}
 	content := cmd.InOrStdin()
 	if u.source != "-" && !u.isFolder {
-		opened, err := os.Open(u.source)
+		opened, err := bundle.OpenLocal(os.Open, u.source)
 		if err != nil {
-			return nil, errors.Unwrap(err) // the caller names the file
+			return nil, err
 		}
 		defer opened.Close()
 		content = opened

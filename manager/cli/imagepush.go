@@ -81,7 +81,7 @@ func (p *imagePush) open(cmd *cobra.Command, source string) (*os.File, func(), e
 		return p.save(cmd, source)
 	}
 	f, err := os.Open(source)
-	if err != nil || info.Mode().IsRegular() {
+	if err != nil || isFile(info) {
 		return f, func() { f.Close() }, err
 	}
 	defer f.Close()
@@ -110,6 +110,9 @@ func (p *imagePush) save(cmd *cobra.Command, image string) (*os.File, func(), er
 		var stderr bytes.Buffer
 		save := exec.CommandContext(cmd.Context(), program, "save", "--", image)
 		save.Stdout, save.Stderr = f, &stderr
+		if host := getenv(cmd, "KIOSC_DOCKER_HOST"); host != "" { // the engine of kiosc dev
+			save.Env = append(save.Environ(), "DOCKER_HOST="+host)
+		}
 		if err := save.Run(); err != nil {
 			return fmt.Errorf("%s is not a file, and Docker cannot save it: %s", image,
 				cmp.Or(strings.TrimSpace(stderr.String()), err.Error()))

@@ -99,7 +99,7 @@ func newVolumeGet() *cobra.Command {
 		if info, err := os.Stat(file); file == "" || err == nil && info.IsDir() {
 			file = filepath.Join(file, downloadName(v, in.Path, isFolder))
 		}
-		if info, err := os.Stat(file); err == nil && info.Mode().IsRegular() && !force {
+		if info, err := os.Stat(file); err == nil && isFile(info) && !force {
 			return fmt.Errorf("%s already exists; add --force to replace it", plain(file))
 		}
 		return writeWhole(file, write)

@@ -102,13 +102,33 @@ async function upload(form: HTMLFormElement, sources: Source[], report: (share: 
   let size = 0;
   let largest = { path: "", size: 0 };
   for (const source of sources) {
-    const file = await source.open();
+    const file = await source.open().catch(() => Promise.reject(unreadable(source)));
     size += file.size;
     if (file.size > largest.size) largest = { path: source.path, size: file.size };
     data.append("file", file, source.path);
   }
   if (size > Number(form.dataset.max)) throw tooLarge(form, largest.path);
-  return send<Record<string, string>>(form.action, data, report);
+  try {
+    return await send<Record<string, string>>(form.action, data, report);
+  } catch (error) {
+    // A browser reports a file that it cannot read as a network error.
+    if (error instanceof Interrupted) for (const source of sources) await checkReadable(source);
+    throw error;
+  }
+}
+
+class Interrupted extends Error {}
+
+function unreadable({ path }: Source): Error {
+  return new Error(say("%s could not be read. If it is in a cloud folder, make it available offline.", path));
+}
+
+async function checkReadable(source: Source): Promise<void> {
+  try {
+    await (await source.open()).slice(0, 1).arrayBuffer();
+  } catch {
+    throw unreadable(source);
+  }
 }
 
 /** select asks the manager which files the skip rules keep. Only their names and .kioscignore are sent. */
@@ -134,7 +154,7 @@ function send<T>(url: string, data: FormData, report?: (share: number) => void):
       if (request.status === 200 && request.response) resolve(request.response as T);
       else reject(new Error(request.response?.message ?? say("The upload failed (%s).", request.status)));
     });
-    request.addEventListener("error", () => reject(new Error(say("The upload was interrupted. Try again."))));
+    request.addEventListener("error", () => reject(new Interrupted(say("The upload was interrupted. Try again."))));
     request.send(data);
   });
 }
