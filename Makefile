@@ -97,7 +97,8 @@ GOTEST := go run ./deploy/testbed/gotest -vet=off
 # only starve the tests that have deadlines. agent follows agent/engine, whose many networks slow Docker down. GOGC
 # reduces garbage collection, also in dockerd if this target starts it.
 test: ## run unit and integration tests with a real Docker Engine, uncached
-	@GOGC=400 deploy/need docker gcc=gcc restic=restic /usr/include/stdlib.h=libc6-dev
+	@GOGC=400 deploy/need docker gcc=gcc restic=restic /usr/include/stdlib.h=libc6-dev nft=nftables \
+		/lib/systemd/systemd-networkd=systemd
 	CGO_ENABLED=1 GORACE="$(GORACE)" GOGC=400 $(GOTEST) $(RACE) -p 3 -count 1 -timeout 20m \
 		./manager ./agent/engine ./manager/cli ./agent ./deploy/testbed ./proxy ./webui ./manager/managertest/matrix ./...
 	CGO_ENABLED=1 GORACE="$(GORACE)" GOGC=400 $(GOTEST) $(RACE) -tags yamux -count 1 ./cluster/wire
@@ -117,6 +118,7 @@ SOAK ?= 30m
 SEED ?= 1
 soak: build e2e-needs ## run a cluster under load with fault injection (SOAK=30m SEED=1)
 	$(GOTEST) -tags e2e,soak -count 1 -timeout 24h ./deploy/testbed/e2e -run TestSoak -soak $(SOAK) -seed $(SEED)
+	$(GOTEST) -tags soak -count 1 ./agent/enforcer -run TestSoak
 	$(MAKE) fuzz
 
 VM_TESTS ?= .

@@ -15,7 +15,7 @@ import (
 )
 
 // restoredWarning is how long a node reports that its rules were restored.
-const restoredWarning = 24 * time.Hour
+const restoredWarning = 10 * time.Minute
 
 var (
 	errNoFirewall = msg.Error("the agent runs without a firewall")
@@ -38,7 +38,8 @@ func (f *firewallSync) setPolicy(m *wire.Egress) {
 }
 
 // enforce applies the egress policies. The error is that of the starting project.
-func (f *firewallSync) enforce(networks []engine.ProjectNetwork, protects func(netip.Addr) bool, starting string) error {
+func (f *firewallSync) enforce(networks []engine.ProjectNetwork, mismatches map[string]error,
+	protects func(netip.Addr) bool, starting string) error {
 	var list []enforcer.Network
 	for _, n := range networks {
 		list = append(list, enforcer.Network{
@@ -47,13 +48,18 @@ func (f *firewallSync) enforce(networks []engine.ProjectNetwork, protects func(n
 			Subnet:       n.Subnet,
 			Running:      n.Running,
 			UsesResolver: n.UsesResolver,
+			Mismatch:     mismatches[n.Project],
 		})
 	}
 	return f.egress.Sync(list, protects, starting)
 }
 
-// noteRestored raises a warning, because whatever has removed the rules will probably do so again.
+// noteRestored raises a warning, unless the copies of the rules have kept the apps confined.
 func (f *firewallSync) noteRestored() {
+	if f.guarded.Load() {
+		f.agent.logger.Info("restored firewall rules that another program had removed; their copies stayed in force")
+		return
+	}
 	now := time.Now()
 	f.restored.Store(&now)
 	f.agent.engine.Warn("restored", msg.New("Another program removed or changed the agent's firewall rules. They were "+
@@ -94,43 +100,60 @@ func (f *firewallSync) unfiltered(ctx context.Context) ([]engine.Resolving, erro
 	return slices.DeleteFunc(all, func(c engine.Resolving) bool { return !onHost && c.DNS != engine.DNSLoopback }), err
 }
 
-// stopUnfiltered stops them as interrupted, so that the leader starts them again.
+// The log lines of instances that stopUnfiltered stops.
+const (
+	stoppedForDNS     = "Restarting the app, so that the project's egress policy applies to its DNS queries."
+	stoppedForNetwork = "Stopping the app, because the project's egress policy cannot be enforced in its network."
+)
+
+// stopUnfiltered stops them, and those of restricted projects with a broken network. They count as interrupted, so that
+// the leader starts them again.
 func (f *firewallSync) stopUnfiltered(ctx context.Context, stopping *sync.WaitGroup) {
 	a := f.agent
-	list, _ := f.unfiltered(ctx) // retried at the next check
-	for _, c := range list {
-		if !c.Started || !a.watch.markUnfiltered(c.DockerID, true) {
-			continue
+	stop := func(c engine.Resolving, reason string) {
+		if !c.Started || !a.watch.markUnfiltered(c.DockerID, reason) {
+			return
 		}
 		stopping.Go(func() {
 			if err := a.engine.Stop(ctx, c.DockerID, stopGrace); err != nil {
-				a.watch.markUnfiltered(c.DockerID, false)
-				a.logger.Warn("cannot stop a Docker container whose DNS is unfiltered", "container", c.Instance,
-					"error", err)
+				a.watch.markUnfiltered(c.DockerID, "")
+				a.logger.Warn("cannot stop a Docker container that its egress policy does not cover",
+					"container", c.Instance, "error", err)
 			}
 		})
 	}
+	list, _ := f.unfiltered(ctx) // retried at the next check
+	for _, c := range list {
+		stop(c, stoppedForDNS)
+	}
+	if broken := f.egress.Broken(); len(broken) > 0 {
+		list, _ = a.engine.Resolving(ctx) // likewise
+		for _, c := range list {
+			if slices.Contains(broken, c.Project) {
+				stop(c, stoppedForNetwork)
+			}
+		}
+	}
 }
 
-// markUnfiltered reports whether the mark has changed.
-func (w *watch) markUnfiltered(dockerID string, marked bool) bool {
+// markUnfiltered sets the reason for a stop, or clears it. It reports whether the container had none before.
+func (w *watch) markUnfiltered(dockerID, reason string) bool {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	before := w.unfiltered[dockerID]
-	if delete(w.unfiltered, dockerID); marked {
-		w.unfiltered[dockerID] = true
+	if delete(w.unfiltered, dockerID); reason != "" {
+		w.unfiltered[dockerID] = reason
 	}
-	return before != marked
+	return before == ""
 }
 
 // explainUnfiltered completes the report about a Docker container that stopUnfiltered has stopped.
 func (w *watch) explainUnfiltered(r *wire.Report) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	if r.State == "exited" && w.unfiltered[r.Observed.DockerID] {
+	if reason := w.unfiltered[r.Observed.DockerID]; r.State == "exited" && reason != "" {
 		r.Observed.Interrupted = true
-		r.Lines = []wire.TaskLine{{Time: time.Now(), Process: "task", Level: "warning",
-			Text: "Restarting the app, so that the project's egress policy applies to its DNS queries."}}
+		r.Lines = []wire.TaskLine{{Time: time.Now(), Process: "task", Level: "warning", Text: reason}}
 	}
 }
 

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"maps"
 	"net"
 	"net/netip"
 	"path/filepath"
@@ -22,7 +23,8 @@ import (
 )
 
 const (
-	// lookAtRules is how often the packet filter is looked at without being asked to: somebody may have emptied it.
+	// lookAtRules is the interval of the check that needs no notification. It retries failures, follows the addresses
+	// of the nodes, and covers legacy iptables.
 	lookAtRules    = 10 * time.Second
 	resolveTimeout = 3 * time.Second
 	// firstLook is how long a session waits at most to know whether there is protection.
@@ -48,6 +50,11 @@ type firewallSync struct {
 	isolating atomic.Bool   // whether the host had private instances at the last look
 	mirrors   sync.Map      // bridge of an installation → []firewall.Endpoint
 
+	damaged, undiagnosed chan struct{}               // see watchKernel
+	target               atomic.Pointer[probeTarget] // nil without a project network
+	probed               map[bool]bool               // by firewall.Network.Resolver; guarded by looking
+	guarded              atomic.Bool                 // whether all rules had a copy after the last look
+
 	egress         *enforcer.Enforcer
 	private, hosts *savedList
 	restored       atomic.Pointer[time.Time] // see noteRestored
@@ -61,13 +68,16 @@ type firewallSync struct {
 
 func newFirewallSync(a *Agent) *firewallSync {
 	f := &firewallSync{
-		agent:    a,
-		every:    lookAtRules,
-		resolved: make(map[string][]netip.Addr),
-		first:    make(chan struct{}),
-		due:      make(chan struct{}, 1),
-		private:  loadList(filepath.Join(a.cfg.Dir, privateFile), a.logger),
-		hosts:    loadList(filepath.Join(a.cfg.Dir, hostsFile), a.logger),
+		agent:       a,
+		every:       lookAtRules,
+		resolved:    make(map[string][]netip.Addr),
+		first:       make(chan struct{}),
+		due:         make(chan struct{}, 1),
+		damaged:     make(chan struct{}, 1),
+		undiagnosed: make(chan struct{}, 1),
+		probed:      make(map[bool]bool),
+		private:     loadList(filepath.Join(a.cfg.Dir, privateFile), a.logger),
+		hosts:       loadList(filepath.Join(a.cfg.Dir, hostsFile), a.logger),
 	}
 	f.egress = enforcer.New(enforcer.Config{
 		Dir:        a.cfg.Dir,
@@ -87,8 +97,12 @@ func (f *firewallSync) run(ctx context.Context) {
 		return
 	}
 	var running sync.WaitGroup
+	defer f.agent.cfg.Firewall.Release()
 	defer running.Wait()
 	running.Go(func() { f.egress.Run(ctx, f.every) })
+	for _, follow := range []func(context.Context){f.watchKernel, f.repair, f.diagnose} {
+		running.Go(func() { follow(ctx) })
+	}
 	tick := time.NewTicker(f.every)
 	defer tick.Stop()
 	f.resolve(ctx)
@@ -152,21 +166,29 @@ func (f *firewallSync) reconcile(ctx context.Context, starting string) (g gaps, 
 	defer f.looking.Unlock()
 	unsupported := f.checkEngine(ctx)
 	exposed := unsupported
+	var mismatches map[string]error
 	if unsupported == nil {
-		g.notEnforced, exposed = f.apply(ctx, starting)
+		mismatches, g.notEnforced, exposed = f.apply(ctx, starting)
 	}
 	if ctx.Err() != nil || errors.Is(exposed, engine.ErrUnavailable) {
 		return gaps{}, cmp.Or(ctx.Err(), exposed)
 	}
-	f.reportExposed(exposed)
+	f.reportExposed(cmp.Or(exposed, firstOf(mismatches)))
 	f.egress.ReportHost(exposed, isHostLimit(exposed))
 	g.notEnforced, g.notIsolated = cmp.Or(exposed, g.notEnforced), f.isolate(ctx, unsupported)
 	if ctx.Err() != nil || errors.Is(g.notIsolated, engine.ErrUnavailable) {
 		return gaps{}, cmp.Or(ctx.Err(), g.notIsolated)
 	}
 	f.agent.engine.Warn("isolation", f.isolationWarning(g.notIsolated))
+	if errors.Is(g.notIsolated, firewall.ErrMismatch) {
+		g.notIsolated = mismatches[starting]
+	}
 	if f.agent.cfg.Firewall.Restored() {
 		f.noteRestored()
+	}
+	unguarded := f.agent.cfg.Firewall.Unguarded()
+	if f.guarded.Swap(exposed == nil && unguarded == nil) && unguarded != nil {
+		f.agent.logger.Info("the firewall rules have no copy that survives a flush", "reason", unguarded)
 	}
 	return g, nil
 }
@@ -205,10 +227,15 @@ func (f *firewallSync) checkEngine(ctx context.Context) error {
 	return err
 }
 
-func (f *firewallSync) apply(ctx context.Context, starting string) (notEnforced, exposed error) {
+// apply returns the errors of single networks by project, of the starting project's policy, and of the whole host.
+func (f *firewallSync) apply(ctx context.Context, starting string) (mismatches map[string]error, notEnforced,
+	exposed error) {
 	networks, err := f.agent.engine.Networks(ctx)
+	if err == nil {
+		mismatches, err = f.verify(ctx, networks)
+	}
 	if err != nil {
-		return err, err
+		return nil, err, err
 	}
 	f.mu.Lock()
 	local := f.local
@@ -221,35 +248,47 @@ func (f *firewallSync) apply(ctx context.Context, starting string) (notEnforced,
 	if protected.Bridged, err = firewall.BridgedSubnets(); err != nil { // the rules block them nevertheless
 		f.agent.logger.Warn("cannot tell which blocked addresses belong to Docker networks", "error", err)
 	}
-	notEnforced = f.enforce(networks, protected.Protects, starting)
+	notEnforced = f.enforce(networks, mismatches, protected.Protects, starting)
 	plain := firewallNetworks(networks)
 	for _, n := range plain {
 		n.Resolver = f.egress.Resolves(n.Bridge)
 		rules.Networks = append(rules.Networks, n)
 	}
 	rules.Mirrors = f.mirrorsOf(plain)
-	if err := f.agent.cfg.Firewall.Apply(ctx, rules); err != nil {
-		return notEnforced, err
-	}
-	return notEnforced, f.verify(ctx, plain)
+	exposed = f.agent.cfg.Firewall.Apply(ctx, rules)
+	f.chooseProbeTarget(networks)
+	return mismatches, notEnforced, exposed
 }
 
-// verify returns the first mismatch between the rules and the host's interfaces.
-func (f *firewallSync) verify(ctx context.Context, networks []firewall.Network) error {
+// verify returns the mismatches between the rules and the host's interfaces, by project.
+func (f *firewallSync) verify(ctx context.Context, networks []engine.ProjectNetwork) (map[string]error, error) {
+	mismatches := make(map[string]error)
 	for _, n := range networks {
-		mismatch := n.Verify()
+		mismatch := firewallNetwork(n).Verify()
 		if mismatch == nil {
 			continue
 		}
 		// The network may have been removed since it was listed.
-		if current, err := f.agent.engine.Networks(ctx); err != nil || slices.Contains(firewallNetworks(current), n) {
-			return cmp.Or(err, mismatch)
+		current, err := f.agent.engine.Networks(ctx)
+		if err != nil {
+			return nil, err
+		}
+		if slices.Contains(firewallNetworks(current), firewallNetwork(n)) {
+			mismatches[n.Project] = mismatch
 		}
 	}
-	return nil
+	return mismatches, nil
 }
 
-// firewallNetworks returns them in a stable order, so that a warning does not alternate between them.
+// firstOf always selects the same error, so that a warning does not alternate between them.
+func firstOf(byProject map[string]error) error {
+	if len(byProject) == 0 {
+		return nil
+	}
+	return byProject[slices.Min(slices.Collect(maps.Keys(byProject)))]
+}
+
+// firewallNetworks returns them in a stable order, so that unchanged rules are not written again.
 func firewallNetworks(networks []engine.ProjectNetwork) (list []firewall.Network) {
 	for _, n := range networks {
 		list = append(list, firewallNetwork(n))

@@ -18,7 +18,6 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"kiosc/agent/firewall"
-	"kiosc/cluster/msg"
 	"kiosc/cluster/wire"
 	"kiosc/deploy/testbed"
 )
@@ -169,16 +168,14 @@ func TestContainersReachTheirProjectAndNotTheHost(t *testing.T) {
 	port := listen(t, gatewayOf(t, project))
 	jump := "INPUT -i br-+ -j KIOSC-" + node[:10] + "-IN"
 	require.Contains(t, rules(t, node), "-A "+jump)
-	warned := func() bool {
-		return strings.Contains(strings.Join(msg.Strings(o.lease(2, time.Hour).Warnings), "\n"), "They were restored")
-	}
-	require.False(t, warned())
+	const restored = "restored firewall rules that another program had removed"
+	require.Zero(t, w.logs.count(restored))
 	require.NoError(t, exec.Command("iptables",
 		append([]string{"-w", "5", "-t", "mangle", "-D"}, strings.Fields(jump)...)...).Run())
 	eventually(t, "the rules to be back", func() bool {
 		return strings.Contains(strings.Join(rules(t, node), "\n"), "-A "+jump)
 	})
-	eventually(t, "the warning", warned)
+	eventually(t, "the log line", func() bool { return w.logs.count(restored) > 0 })
 	areDenied(t, denial{one, net.JoinHostPort(gatewayOf(t, project), port)})
 
 	// They last as long as the containers do, and not as the agent.

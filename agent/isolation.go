@@ -6,6 +6,7 @@ import (
 	"errors"
 	"slices"
 
+	"kiosc/agent/engine"
 	"kiosc/agent/firewall"
 	"kiosc/cluster/msg"
 )
@@ -36,8 +37,10 @@ func (f *firewallSync) isolate(ctx context.Context, unsupported error) error {
 		return err
 	}
 	var rules firewall.Isolation
+	var plain []engine.ProjectNetwork
 	for _, n := range networks {
 		rules.Networks = append(rules.Networks, firewallNetwork(n.ProjectNetwork))
+		plain = append(plain, n.ProjectNetwork)
 		for _, port := range ports {
 			if port.Bridge == n.Bridge && slices.Contains(n.Open, port.MAC) {
 				rules.Open = append(rules.Open, port.Name)
@@ -47,7 +50,8 @@ func (f *firewallSync) isolate(ctx context.Context, unsupported error) error {
 	if err := f.agent.cfg.Firewall.Isolate(ctx, rules); err != nil {
 		return err
 	}
-	return f.verify(ctx, rules.Networks)
+	mismatches, err := f.verify(ctx, plain)
+	return cmp.Or(err, firstOf(mismatches))
 }
 
 // isolationWarning is empty if the host has no unprotected private instances.
@@ -65,12 +69,7 @@ func (f *firewallSync) portsChanged() {
 	}
 }
 
-func (f *firewallSync) wake() {
-	select {
-	case f.due <- struct{}{}:
-	default:
-	}
-}
+func (f *firewallSync) wake() { notify(f.due) }
 
 // setPrivate takes the leader's list of private instances. Most leases have none, nor do any from an older leader.
 func (f *firewallSync) setPrivate(ids []string) {

@@ -36,13 +36,13 @@ type watch struct {
 	running    map[string]bool      // Docker ids seen running
 	ended      map[string]time.Time // Docker id → when it was seen to have ended, not by an order
 	wanted     map[string]bool      // Docker ids that an order is stopping
-	unfiltered map[string]bool      // Docker ids that stopUnfiltered stops
+	unfiltered map[string]string    // Docker ids that stopUnfiltered stops
 	fresh      bool                 // nothing was seen before the subscription, because the agent has restarted
 }
 
 func newWatch(a *Agent) *watch {
 	return &watch{agent: a, away: true, fresh: true, running: make(map[string]bool), ended: make(map[string]time.Time),
-		wanted: make(map[string]bool), unfiltered: make(map[string]bool)}
+		wanted: make(map[string]bool), unfiltered: make(map[string]string)}
 }
 
 // run keeps a subscription to Docker's events until ctx ends.
@@ -53,6 +53,7 @@ func (w *watch) run(ctx context.Context) {
 			failures = 1
 			w.back(ctx)
 			w.agent.firewall.wake()
+			w.agent.firewall.diagnoseSoon()
 			if err := w.agent.engine.Refresh(ctx); err != nil && ctx.Err() == nil {
 				logger.Warn("cannot check which resource limits Docker enforces", "error", err)
 			}

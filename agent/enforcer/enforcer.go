@@ -52,6 +52,8 @@ type Network struct {
 	Subnet  netip.Prefix
 	// Running is set if a container runs in it, and UsesResolver if one has the gateway as its nameserver.
 	Running, UsesResolver bool
+	// Mismatch is the error of Verify, if Docker still lists the network.
+	Mismatch error
 }
 
 // Enforcer is safe for concurrent use.
@@ -62,6 +64,7 @@ type Enforcer struct {
 	protects atomic.Pointer[func(netip.Addr) bool]
 	upstream atomic.Pointer[upstream]
 	due      chan struct{}
+	damaged  chan struct{} // see Check
 	leased   chan struct{} // signals new leases, which are worth saving
 
 	syncing  sync.Mutex // held while the kernel is changed or checked
@@ -74,7 +77,8 @@ type Enforcer struct {
 
 	mu       sync.Mutex
 	projects map[string]*project
-	guards   map[string]*guard // by bridge; changed only with syncing held
+	guards   map[string]*guard   // by bridge; changed only with syncing held
+	broken   map[string]breakage // by project
 }
 
 // project is what the agent knows about a project.
@@ -92,7 +96,7 @@ type project struct {
 // New returns an Enforcer with the policies that the last agent has saved. It changes nothing before Sync.
 func New(cfg Config) *Enforcer {
 	e := &Enforcer{cfg: cfg, blocked: newBlockedLog(), guards: make(map[string]*guard)}
-	e.due, e.leased = make(chan struct{}, 1), make(chan struct{}, 1)
+	e.due, e.damaged, e.leased = make(chan struct{}, 1), make(chan struct{}, 1), make(chan struct{}, 1)
 	e.projects = e.load()
 	e.protects.Store(new(func(netip.Addr) bool { return false }))
 	e.upstream.Store(readUpstream(cfg.ResolvConf))
@@ -165,6 +169,9 @@ func (e *Enforcer) guard(bridge string) *guard {
 
 func (e *Enforcer) wake() { signal(e.due) }
 
+// Check has the rules of all networks compared with the kernel's, and repaired.
+func (e *Enforcer) Check() { signal(e.damaged) }
+
 func signal(c chan<- struct{}) {
 	select {
 	case c <- struct{}{}:
@@ -190,6 +197,8 @@ func (e *Enforcer) Run(ctx context.Context, every time.Duration) {
 			leased = e.leased
 		case <-tick.C:
 			e.upstream.Store(readUpstream(e.cfg.ResolvConf))
+			e.resync(true)
+		case <-e.damaged:
 			e.resync(true)
 		case <-e.due:
 			e.resync(false)
@@ -224,6 +233,7 @@ func (e *Enforcer) stop() {
 		e.log.Close()
 	}
 	e.reading.Wait()
+	e.cfg.Firewall.Release()
 	e.save()
 }
 
@@ -293,18 +303,26 @@ func (e *Enforcer) sync(check func(project string) bool) map[string]error {
 		}
 	}
 	bypassed := e.checkRouting()
-	var first, deaf error
+	var deaf, kernel error
+	broken, testKernel := make(map[string]error), sync.OnceValue(e.cfg.Firewall.TestEgress)
 	for _, n := range e.networks {
 		err := e.syncNetwork(n, check(n.Project))
 		if g := e.guard(n.Bridge); g != nil {
 			deaf = cmp.Or(deaf, g.startResolver())
 		}
-		if err != nil && !firewall.Gone(n.Bridge) {
-			first = cmp.Or(first, err)
+		failed[n.Project] = cmp.Or(bypassed, n.Mismatch, err)
+		if err != nil && firewall.Gone(n.Bridge) {
+			err = nil
 		}
-		failed[n.Project] = cmp.Or(bypassed, err)
+		if err != nil && bypassed == nil { // the host is at fault only if it rejects other rules too
+			kernel = testKernel()
+		}
+		if err = cmp.Or(n.Mismatch, err); err != nil && bypassed == nil && kernel == nil && e.Restricted(n.Project) {
+			broken[n.Project] = err
+		}
 	}
-	e.health.report(topicKernel, first, false)
+	e.health.report(topicKernel, kernel, false)
+	e.noteBroken(broken)
 	var warning msg.Text
 	if deaf != nil {
 		warning = msg.New("Apps with an egress policy cannot resolve names: %s.", deaf)
@@ -337,7 +355,7 @@ func (e *Enforcer) syncNetwork(n Network, check bool) error {
 			e.dropGuard(g)
 		}
 		e.save()
-		if err := firewall.RemoveEgress(n.Bridge); err != nil {
+		if err := e.cfg.Firewall.RemoveEgress(n.Bridge); err != nil {
 			return err
 		}
 		delete(e.adopted, n.Bridge)
@@ -404,10 +422,10 @@ func (e *Enforcer) dropGuard(g *guard) {
 // removeAbandoned removes the rules of networks that are gone, and forgets their policies later.
 func (e *Enforcer) removeAbandoned() {
 	bridges, err := firewall.EgressBridges()
-	for bridge := range bridges {
+	for _, bridge := range slices.AppendSeq(e.cfg.Firewall.CopiedBridges(), maps.Keys(bridges)) {
 		if e.guard(bridge) == nil && firewall.Gone(bridge) {
 			delete(e.adopted, bridge)
-			err = errors.Join(err, firewall.RemoveEgress(bridge))
+			err = errors.Join(err, e.cfg.Firewall.RemoveEgress(bridge))
 		}
 	}
 	if err != nil {

@@ -59,7 +59,7 @@ func newGuard(e *Enforcer, n Network) *guard {
 		enforcer: e,
 		network:  n,
 		changes:  rate.NewLimiter(changeRate, changeBurst),
-		kernel:   firewall.Egress{Network: n.Network, Subnet: n.Subnet},
+		kernel:   firewall.Egress{Network: n.Network, Firewall: e.cfg.Firewall, Subnet: n.Subnet},
 	}
 }
 

@@ -63,11 +63,26 @@ func (e *Engine) ensureNetwork(ctx context.Context, limit time.Duration, project
 			return n, nil
 		}
 		if !strings.Contains(err.Error(), "overlap") { // Docker gives no code for it
-			return ProjectNetwork{}, e.judge(ctx, limit, err, "creating the project network")
+			return ProjectNetwork{}, e.judge(ctx, limit, explainRules(err), "creating the project network")
 		}
 	}
 	return ProjectNetwork{}, fmt.Errorf("the subnet pool %s %w; set KIOSC_SUBNET_POOL to a larger range",
 		e.cfg.SubnetPool, errNoSubnet)
+}
+
+// MasqueradedBridge returns the interface of Docker's default network if Docker masquerades it, and otherwise "". Docker
+// does not if it runs with iptables=false or ip-masq=false, which its API does not show in any other way.
+func (e *Engine) MasqueradedBridge(ctx context.Context) (string, error) {
+	ctx, cancel := context.WithTimeout(ctx, callTimeout)
+	defer cancel()
+	n, err := e.docker.NetworkInspect(ctx, network.NetworkBridge, network.InspectOptions{})
+	if err != nil && !errdefs.IsNotFound(err) {
+		return "", explain(err, "inspecting Docker's default network")
+	}
+	if n.Options["com.docker.network.bridge.enable_ip_masquerade"] != "true" {
+		return "", nil
+	}
+	return n.Options["com.docker.network.bridge.name"], nil
 }
 
 // freeSubnets yields the subnets of the pool that are not taken. Those whose gateway still has a listener come last.

@@ -11,6 +11,9 @@ import (
 var (
 	noGPU     = regexp.MustCompile(`could not select device driver|no known GPU vendor found`) // up to 28, and from 29
 	noProgram = regexp.MustCompile(`exec: ("[^"]*"): (?:executable file not found|stat .*: no such file or directory)`)
+	// noChain matches the errors of both firewall backends.
+	noChain = regexp.MustCompile(`(?is)Failed to Setup IP tables|No chain/target/match by that name|` +
+		`Chain 'DOCKER[^']*' does not exist|No such file or directory.*docker-bridges`)
 )
 
 // explainStart adds the cause and advice to the error of a start.
@@ -29,5 +32,14 @@ func explainStart(err error) error {
 		return msg.Error(msg.New("the image has no program %s; check the entrypoint and the command (%s)", named[1],
 			err), err)
 	}
-	return err
+	return explainRules(err)
+}
+
+// explainRules adds the remedy to an error that Docker returns after its firewall rules were flushed.
+func explainRules(err error) error {
+	if !noChain.MatchString(err.Error()) {
+		return err
+	}
+	return msg.Error(msg.New("Docker's firewall rules are missing on this host; an administrator must run "+
+		"\"systemctl restart docker\" there (%s)", err), err, ErrHostFault)
 }

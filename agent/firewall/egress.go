@@ -24,7 +24,9 @@ const ResolverPort = 8053
 // nothing: an nftables table rejects packets, and a routing table has routes only to allowed addresses.
 type Egress struct {
 	Network
-	Subnet netip.Prefix
+	// Firewall holds the copy of the table.
+	Firewall *Firewall
+	Subnet   netip.Prefix
 	// Restricted is false for an open network whose containers still use the agent's resolver.
 	Restricted bool
 	Rules      []egress.Rule
@@ -41,6 +43,9 @@ type Grant struct {
 // Write replaces the network's rules and routes. Each mechanism is written even if the other fails.
 func (e *Egress) Write(grants []Grant) error {
 	err := e.writeTable(grants)
+	if err == nil {
+		e.copyTable(grants)
+	}
 	if !e.Restricted {
 		return explain(cmp.Or(err, removeRoutes(e.Bridge)))
 	}
@@ -52,12 +57,14 @@ func (e *Egress) Add(grants []Grant) error {
 	if err := e.addElements(grants); err != nil {
 		return explain(err)
 	}
+	e.Firewall.copies.add(copyOf(e.Bridge), e.sets(grants))
 	return explain(allowRoutes(e.Bridge, prefixesOf(grants)))
 }
 
 // Intact reports whether the kernel has all the rules, and refuses to route a packet that the policy does not allow.
 func (e *Egress) Intact(grants []Grant) (bool, error) {
 	intact, err := e.hasTable()
+	intact = intact && !e.Firewall.copies.outdated(copyOf(e.Bridge))
 	if intact && e.Restricted {
 		intact, err = refusesRoutes(e.Bridge, e.Gateway.Addr().Next(), e.routes(grants))
 	}
@@ -90,7 +97,8 @@ func prefixesOf(grants []Grant) (list []netip.Prefix) {
 }
 
 // RemoveEgress opens a network.
-func RemoveEgress(bridge string) error {
+func (g *Firewall) RemoveEgress(bridge string) error {
+	g.copies.remove(copyOf(bridge))
 	return explain(cmp.Or(removeTable(bridge), removeRoutes(bridge)))
 }
 
@@ -123,6 +131,18 @@ func BridgedSubnets() (subnets []netip.Prefix, _ error) {
 	return subnets, wrap(err, "listing the host's addresses")
 }
 
+// CopiedBridges lists the Docker bridges whose table has a copy, which remains if another program deletes the table.
+func (g *Firewall) CopiedBridges() (bridges []string) {
+	g.copies.mu.Lock()
+	defer g.copies.mu.Unlock()
+	for table := range g.copies.state {
+		if bridge := strings.TrimPrefix(table.Name, copyPrefix); strings.HasPrefix(bridge, "br-") {
+			bridges = append(bridges, bridge)
+		}
+	}
+	return bridges
+}
+
 // Gone reports whether an interface is known not to exist.
 func Gone(name string) bool {
 	all, err := net.Interfaces()
@@ -132,10 +152,10 @@ func Gone(name string) bool {
 // TestEgress checks that the kernel accepts every kind of rule and route, for an interface that does not exist.
 func (g *Firewall) TestEgress() error {
 	addr := netip.MustParseAddr("192.0.2.1")
-	name := "test-" + strings.TrimPrefix(g.host.prefix, common)
 	https := egress.Ports{First: 443, Last: 443}
 	e := Egress{
-		Network:    Network{Bridge: name, Gateway: netip.AddrPortFrom(addr, 1)},
+		Network:    Network{Bridge: g.testBridge(), Gateway: netip.AddrPortFrom(addr, 1)},
+		Firewall:   g,
 		Subnet:     netip.PrefixFrom(addr, 24).Masked(),
 		Restricted: true,
 		Rules:      []egress.Rule{{Name: "example.org", Ports: https}, {Prefix: netip.MustParsePrefix("2001:db8::/32")}},
@@ -147,8 +167,10 @@ func (g *Firewall) TestEgress() error {
 			err = ErrIneffective
 		}
 	}
-	return cmp.Or(err, RemoveEgress(e.Bridge))
+	return cmp.Or(err, g.RemoveEgress(e.Bridge))
 }
+
+func (g *Firewall) testBridge() string { return "test-" + strings.TrimPrefix(g.host.prefix, common) }
 
 // ErrIneffective means that the rules were accepted, but are not in force.
 var ErrIneffective = msg.Error("another program removes the agent's rules, or has a routing rule that precedes them")

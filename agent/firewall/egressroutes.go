@@ -19,10 +19,16 @@ const (
 	rulePriority = 10
 	// An allowed default route takes precedence over the prohibition.
 	allowMetric, prohibitMetric = 1, 2
+	// firstRoutingTable is far above the numbers that administrators choose.
+	firstRoutingTable = 1 << 30
+	// keptProtocol marks the rules and routes as the kernel's. systemd-networkd deletes all others that it has not
+	// configured, whenever it configures an interface.
+	keptProtocol = unix.RTPROT_KERNEL
 )
 
-// routingTable is far above the numbers that administrators choose.
-func routingTable(bridge string) int { return int(crc32.ChecksumIEEE([]byte(bridge))>>2 | 1<<30) }
+func routingTable(bridge string) int {
+	return int(crc32.ChecksumIEEE([]byte(bridge))>>2 | firstRoutingTable)
+}
 
 // families maps the enabled IP versions to their default routes.
 func families() map[int]netip.Prefix {
@@ -60,9 +66,9 @@ func writeRoutes(bridge string, allowed []netip.Prefix) error {
 		return err
 	}
 	for family, all := range families() {
-		err := netlink.RouteReplace(route(bridge, all, unix.RTN_PROHIBIT, prohibitMetric))
+		err := replaceRoute(route(bridge, all, unix.RTN_PROHIBIT, prohibitMetric))
 		if err == nil {
-			err = ignore(netlink.RuleAdd(routingRule(bridge, family)), unix.EEXIST)
+			err = writeRule(bridge, family)
 		}
 		if err != nil {
 			return wrap(err, "writing the routing rule")
@@ -73,13 +79,41 @@ func writeRoutes(bridge string, allowed []netip.Prefix) error {
 	})
 }
 
+func replaceRoute(r *netlink.Route) error {
+	r.Protocol = keptProtocol
+	return netlink.RouteReplace(r)
+}
+
+// writeRule also replaces the rule of an older agent, which has no protocol. The kernel cannot select that one, and
+// deletes the first that matches otherwise. So a rule is deleted only while there are two.
+func writeRule(bridge string, family int) error {
+	kept := routingRule(bridge, family)
+	kept.Protocol = keptProtocol
+	for range dumpAttempts {
+		if err := ignore(netlink.RuleAdd(kept), unix.EEXIST); err != nil {
+			return err
+		}
+		rules, err := hostRules(family)
+		rules = slices.DeleteFunc(rules, func(r hostRule) bool {
+			return r.number(unix.FRA_PRIORITY) != rulePriority || r.tableID() != kept.Table
+		})
+		if err != nil || len(rules) < 2 {
+			return err
+		}
+		if err := ignore(netlink.RuleDel(routingRule(bridge, family)), unix.ENOENT); err != nil {
+			return err
+		}
+	}
+	return ErrIneffective
+}
+
 func allowRoutes(bridge string, allowed []netip.Prefix) error {
 	ipv6 := hasIPv6()
 	for _, to := range allowed {
 		if to.Addr().Is6() && !ipv6 {
 			continue
 		}
-		if err := netlink.RouteReplace(route(bridge, to, unix.RTN_THROW, allowMetric)); err != nil {
+		if err := replaceRoute(route(bridge, to, unix.RTN_THROW, allowMetric)); err != nil {
 			return wrap(err, "adding a route")
 		}
 	}
@@ -105,7 +139,11 @@ func deleteRoutes(bridge string, keep func(netip.Prefix, netlink.Route) bool) er
 
 func removeRoutes(bridge string) error {
 	for family := range families() {
-		if err := ignore(netlink.RuleDel(routingRule(bridge, family)), unix.ENOENT); err != nil {
+		var err error
+		for i := 0; i < dumpAttempts && err == nil; i++ { // an older agent may have added a second one
+			err = netlink.RuleDel(routingRule(bridge, family))
+		}
+		if err := ignore(err, unix.ENOENT); err != nil {
 			return wrap(err, "deleting the routing rule")
 		}
 	}

@@ -187,26 +187,35 @@ func (e *Egress) hasTable() (bool, error) {
 	return true, nil
 }
 
-// countRules does not use the library's GetRules, which fails on expressions that it can write but not read.
 func countRules(table *nftables.Table, chain string) (int, error) {
-	attributes := netlink.NewAttributeEncoder()
-	attributes.String(unix.NFTA_RULE_TABLE, table.Name)
-	attributes.String(unix.NFTA_RULE_CHAIN, chain)
 	conn, err := dialNetfilter()
 	if err != nil {
 		return 0, err
 	}
 	defer conn.Close()
-	for attempt := 1; ; attempt++ {
-		rules, err := netfilterRequest(conn, unix.NFNL_SUBSYS_NFTABLES<<8|unix.NFT_MSG_GETRULE, netlink.Dump,
-			byte(table.Family), 0, attributes)
-		if errors.Is(err, unix.ENOENT) {
-			return 0, nil
-		}
-		if attempt == dumpAttempts || !slices.ContainsFunc(rules, interrupted) {
-			return len(rules), err
-		}
+	rules, err := listRules(conn, *table, chain)
+	return len(rules), err
+}
+
+func copyOf(bridge string) nftables.Table {
+	return nftables.Table{Family: nftables.TableFamilyINet, Name: copyPrefix + bridge}
+}
+
+func (e *Egress) copyTable(grants []Grant) {
+	from := &original{table: *tableOf(e.Bridge), sets: e.sets(grants)}
+	for name, rules := range e.chains() {
+		from.chains, from.rules = append(from.chains, name), from.rules+len(rules)
 	}
+	e.Firewall.copies.write(copyOf(e.Bridge), from)
+}
+
+// sets returns the elements by the name of their set.
+func (e *Egress) sets(grants []Grant) map[string][]nftables.SetElement {
+	sets := make(map[string][]nftables.SetElement)
+	for _, ports := range e.namedPorts() {
+		sets[e.setOf(ports).Name] = elementsOf(grants, ports)
+	}
+	return sets
 }
 
 func removeTable(bridge string) error {

@@ -11,6 +11,7 @@
 //   - It only denies, so other firewalls may still drop what it allows. The mangle table precedes their rules and
 //     Docker's, so their order and reloads do not matter.
 //   - Each ruleset is replaced atomically.
+//   - While the agent runs, its nftables rules have a copy that no other program can change or flush.
 package firewall
 
 import (
@@ -22,6 +23,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"sync/atomic"
 )
 
 // Network is a project's network on this host.
@@ -71,9 +73,11 @@ func ParseEndpoint(text string) (p Endpoint, err error) {
 	return p, nil
 }
 
-// Firewall has the rules of one node. Its methods are for one caller at a time.
+// Firewall has the rules of one node. Apply, Isolate and Restored are for one caller at a time, and so is Probe.
 type Firewall struct {
 	host, host6, isolation4, isolation6 ruleset
+	copies                              *copies
+	networks                            atomic.Pointer[[]Network] // of the last Apply
 }
 
 // common begins the names of all nodes' chains, idLength is how much of a node's id follows; names have 28 characters
@@ -93,11 +97,13 @@ func New(node string) *Firewall {
 	}
 	node = strings.Map(keep, node)
 	prefix := common + node[:min(idLength, len(node))]
+	held := new(copies)
 	return &Firewall{
-		host:       ruleset{layout: hostLayout, command: iptables, prefix: prefix},
-		host6:      ruleset{layout: hostLayout, command: ip6tables, prefix: prefix},
-		isolation4: ruleset{layout: isolationLayout, command: iptables, prefix: prefix},
-		isolation6: ruleset{layout: isolationLayout, command: ip6tables, prefix: prefix},
+		copies:     held,
+		host:       ruleset{layout: hostLayout, command: iptables, prefix: prefix, copies: held},
+		host6:      ruleset{layout: hostLayout, command: ip6tables, prefix: prefix, copies: held},
+		isolation4: ruleset{layout: isolationLayout, command: iptables, prefix: prefix, copies: held},
+		isolation6: ruleset{layout: isolationLayout, command: ip6tables, prefix: prefix, copies: held},
 	}
 }
 
@@ -117,6 +123,7 @@ var hostLayout = layout{
 // Apply writes the rules for packets from the networks, which also restores rules that were removed. Without networks,
 // it removes the rules.
 func (g *Firewall) Apply(ctx context.Context, r Rules) error {
+	g.networks.Store(&r.Networks)
 	var write4, write6 func(io.Writer, string)
 	if len(r.Networks) > 0 {
 		write4, write6 = r.write, r.writeIPv6

@@ -3,10 +3,12 @@ package firewall
 import (
 	"encoding/binary"
 	"errors"
+	"maps"
 	"os"
 	"slices"
 	"time"
 
+	"github.com/google/nftables"
 	"github.com/mdlayher/netlink"
 	"golang.org/x/sys/unix"
 )
@@ -32,6 +34,21 @@ func (a attributes) number(kind uint16) uint32 {
 		return 0
 	}
 	return binary.NativeEndian.Uint32(a[kind])
+}
+
+func (a attributes) only(kinds ...uint16) attributes {
+	kept := maps.Clone(a)
+	maps.DeleteFunc(kept, func(kind uint16, _ []byte) bool { return !slices.Contains(kinds, kind) })
+	return kept
+}
+
+func (a attributes) encode() []byte {
+	var list []netlink.Attribute
+	for kind, data := range a {
+		list = append(list, netlink.Attribute{Type: kind, Data: data})
+	}
+	encoded, _ := netlink.MarshalAttributes(list) // fails only for an explicit length
+	return encoded
 }
 
 // parseAttributes returns no attributes for malformed input.
@@ -135,4 +152,44 @@ func netfilterRequest(conn *netlink.Conn, kind netlink.HeaderType, flags netlink
 		Header: netlink.Header{Type: kind, Flags: netlink.Request | flags},
 		Data:   append(header, encoded...),
 	})
+}
+
+// nftMessage returns a request about an nftables table or something in it.
+func nftMessage(kind netlink.HeaderType, table nftables.Table, a attributes) netlink.Message {
+	flags := netlink.Request
+	switch kind {
+	case unix.NFT_MSG_NEWRULE:
+		flags |= netlink.Create | netlink.Append
+	case unix.NFT_MSG_NEWTABLE, unix.NFT_MSG_NEWCHAIN, unix.NFT_MSG_NEWSET, unix.NFT_MSG_NEWSETELEM:
+		flags |= netlink.Create
+	}
+	a[tableAttribute] = text(table.Name)
+	return netlink.Message{
+		Header: netlink.Header{Type: unix.NFNL_SUBSYS_NFTABLES<<8 | kind, Flags: flags},
+		Data:   append([]byte{byte(table.Family), unix.NFNETLINK_V0, 0, 0}, a.encode()...),
+	}
+}
+
+// nftRequest reads objects of an nftables table.
+func nftRequest(conn *netlink.Conn, kind netlink.HeaderType, flags netlink.HeaderFlags, table nftables.Table,
+	selector attributes) (objects []attributes, _ error) {
+	request := nftMessage(kind, table, selector)
+	request.Header.Flags |= flags
+	messages, err := conn.Execute(request)
+	for attempt := 1; attempt < dumpAttempts && slices.ContainsFunc(messages, interrupted); attempt++ {
+		messages, err = conn.Execute(request)
+	}
+	for _, m := range messages {
+		if len(m.Data) >= netfilterHeader {
+			objects = append(objects, parseAttributes(m.Data[netfilterHeader:]))
+		}
+	}
+	return objects, err
+}
+
+// listRules returns no rules for a missing chain. The library's GetRules fails on expressions that it cannot read.
+func listRules(conn *netlink.Conn, table nftables.Table, chain string) ([]attributes, error) {
+	rules, err := nftRequest(conn, unix.NFT_MSG_GETRULE, netlink.Dump, table,
+		attributes{unix.NFTA_RULE_CHAIN: text(chain)})
+	return rules, ignore(err, unix.ENOENT)
 }

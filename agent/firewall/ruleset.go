@@ -11,11 +11,14 @@ import (
 	"strings"
 	"time"
 
+	"github.com/google/nftables"
+
 	"kiosc/cluster/msg"
 )
 
 const (
 	iptables, ip6tables = "iptables", "ip6tables"
+	mangle              = "mangle"
 	// callTimeout bounds one call of iptables, lockWait how long it waits for others that change rules, in seconds.
 	callTimeout = 20 * time.Second
 	lockWait    = "5"
@@ -41,6 +44,7 @@ type ruleset struct {
 	layout
 	command  string // iptables or ip6tables
 	prefix   string
+	copies   *copies
 	pruned   bool // the abandoned chains of other nodes were removed
 	absent   bool // the chains are known not to exist
 	count    int  // of the last commit's rules and jumps; 0 if there are none, or if it is unknown
@@ -70,6 +74,7 @@ func (r *ruleset) replace(ctx context.Context, write func(w io.Writer, prefix st
 		r.pruned = true
 	}
 	if write == nil {
+		r.copies.remove(r.copyTable())
 		err := r.commit(ctx, r.removal(now, r.prefix))
 		r.absent, r.count, r.written, r.listed = err == nil, 0, "", nil
 		return err
@@ -78,6 +83,9 @@ func (r *ruleset) replace(ctx context.Context, write func(w io.Writer, prefix st
 	write(&rules, r.prefix)
 	own := r.ownIn(now)
 	if rules.String() == r.written && slices.Equal(own, r.listed) {
+		if table := r.copyTable(); !r.copies.has(table) || r.copies.outdated(table) {
+			r.copy()
+		}
 		return nil
 	}
 	damaged := r.count > 0 && len(own) != r.count
@@ -99,15 +107,37 @@ func (r *ruleset) replace(ctx context.Context, write func(w io.Writer, prefix st
 	}
 	r.count = strings.Count(rules.String(), "\n") + len(r.jumps)
 	r.restored = r.restored || damaged
+	r.copy()
 	if now, err := r.list(ctx); err == nil && len(r.ownIn(now)) == r.count {
 		r.written, r.listed = rules.String(), r.ownIn(now)
 	}
 	return nil
 }
 
+func (r *ruleset) copyTable() nftables.Table {
+	table := nftables.Table{Family: nftables.TableFamilyIPv4, Name: copyPrefix + r.prefix + r.chains[0]}
+	if r.command == ip6tables {
+		table.Family = nftables.TableFamilyIPv6
+	}
+	return table
+}
+
+// copy finds nothing to copy if iptables is the legacy variant, whose rules "flush ruleset" does not remove.
+func (r *ruleset) copy() {
+	to := r.copyTable()
+	from := &original{table: nftables.Table{Family: to.Family, Name: mangle}, rules: r.count}
+	for _, suffix := range r.chains {
+		from.chains = append(from.chains, r.prefix+suffix)
+	}
+	for _, jump := range r.jumps {
+		from.shared = append(from.shared, jump[0])
+	}
+	r.copies.write(to, from)
+}
+
 // list returns the lines of the table.
 func (r *ruleset) list(ctx context.Context) ([]string, error) {
-	out, err := r.run(ctx, "", "", "-t", "mangle", "-S")
+	out, err := r.run(ctx, "", "", "-t", mangle, "-S")
 	return strings.Split(out, "\n"), err
 }
 

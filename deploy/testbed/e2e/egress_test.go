@@ -180,11 +180,11 @@ func (s *egressSite) checkRemovedRules(app *neighbor) {
 	s.Agent(1).Start()
 	awaitRules()
 	s.WaitReady()
+	s.warned("restored")
 	want.open = append(want.open, lookups("db.example.test")...)
 	s.becomes("after the agent's start", want, app)
 
 	s.shell(dockerHost, removeFilter+"; "+removeRouting)
 	awaitRules()
-	s.warned("restored")
 	s.becomes("after the agent has restored the rules", want, app)
 }
