@@ -18,7 +18,7 @@ import (
 const (
 	// repairPause spaces out the repairs that notifications cause. The first one is immediate.
 	repairPause = 250 * time.Millisecond
-	// diagnosisDelay lets a reload of the host's firewall finish, and diagnosisPause limits the work if it keeps changing.
+	// diagnosisDelay lets a reload of the host's firewall finish. diagnosisPause limits the work if it never does.
 	diagnosisDelay, diagnosisPause = time.Second, 3 * time.Second
 	// Legacy iptables sends no notifications, so the diagnosis is also repeated: rarely, unless it has found a problem.
 	diagnoseHealthy, diagnoseBroken = time.Hour, time.Minute

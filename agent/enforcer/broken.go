@@ -28,8 +28,8 @@ func (e *Enforcer) noteBroken(errs map[string]error) {
 	e.mu.Unlock()
 	var warning msg.Text
 	if ids := e.Broken(); len(ids) > 0 {
-		warning = msg.New("The egress policy of project %s cannot be enforced, so its apps do not run on this host: %s.",
-			ids[0], broken[ids[0]].err)
+		warning = msg.New("The egress policy of project %s cannot be enforced, so its apps do not run on this "+
+			"host: %s.", ids[0], broken[ids[0]].err)
 	}
 	e.cfg.Warn("egress-network", warning)
 }

@@ -17,7 +17,8 @@ const ufwPackage = "KIOSC_TEST_UFW"
 func (h *host) installUfw() {
 	h.shell(`cd ` + h.dir + `; mkdir ufw; mount -t tmpfs none ufw; cd ufw
 		dpkg -x "$` + ufwPackage + `"/ufw_*.deb files
-		cp -r files/lib files/usr/ && cp files/usr/share/ufw/iptables/*.rules files/usr/share/ufw/ufw.conf files/etc/ufw/
+		cp -r files/lib files/usr/
+		cp files/usr/share/ufw/iptables/*.rules files/usr/share/ufw/ufw.conf files/etc/ufw/
 		sed -i 's/^IPT_SYSCTL=.*/IPT_SYSCTL=/; s/^DEFAULT_FORWARD_POLICY=.*/DEFAULT_FORWARD_POLICY="ACCEPT"/' \
 			files/etc/default/ufw
 		for dir in etc usr; do

@@ -70,8 +70,8 @@ func (e *Engine) ensureNetwork(ctx context.Context, limit time.Duration, project
 		e.cfg.SubnetPool, errNoSubnet)
 }
 
-// MasqueradedBridge returns the interface of Docker's default network if Docker masquerades it, and otherwise "". Docker
-// does not if it runs with iptables=false or ip-masq=false, which its API does not show in any other way.
+// MasqueradedBridge returns the interface of Docker's default network if Docker masquerades it, and otherwise "".
+// Docker does not if it runs with iptables=false or ip-masq=false, which its API does not show in any other way.
 func (e *Engine) MasqueradedBridge(ctx context.Context) (string, error) {
 	ctx, cancel := context.WithTimeout(ctx, callTimeout)
 	defer cancel()
