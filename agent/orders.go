@@ -164,6 +164,7 @@ func (o *orders) answerLease(l *wire.Lease) error {
 	from := o.alive
 	o.alive, o.leased = time.Now(), true
 	o.writing.Unlock()
+	resumed := o.agent.suspender.Claim(l.Stopping) // before the lease admits visitors
 	o.agent.lease.extend(from.Add(l.Duration))
 	disk, otherDisk := o.agent.disk.now()
 	return o.write(&wire.LeaseAck{
@@ -176,6 +177,7 @@ func (o *orders) answerLease(l *wire.Lease) error {
 		Warnings:   o.agent.engine.Warnings(),
 		Egress:     o.agent.firewall.egressStatus(),
 		Blocked:    o.agent.firewall.egress.TakeBlocked(),
+		Resumed:    resumed,
 	})
 }
 

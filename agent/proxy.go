@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"kiosc/agent/engine"
+	"kiosc/agent/suspend"
 	"kiosc/cluster/handoff"
 	"kiosc/cluster/netio"
 	"kiosc/cluster/wire"
@@ -43,6 +44,9 @@ func (a *Agent) reach(parent context.Context, to wire.ProxyHeader) (ctx context.
 		end()
 		done()
 	})
+	if errors.Is(err, suspend.ErrStopping) {
+		return ctx, cancel, nil, &wire.ProxyAnswer{Error: err.Error(), Refused: true}
+	}
 	if err != nil {
 		a.logger.Warn("cannot resume a suspended app", "container", to.Container, "request", to.Request, "error", err)
 		return ctx, cancel, nil, &wire.ProxyAnswer{Error: "resuming the suspended app: " + err.Error()}

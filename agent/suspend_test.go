@@ -249,3 +249,29 @@ func TestSuspension_CountsOnlyMeasuredIdleTime(t *testing.T) {
 	o := h.awaitSuspension(unwatched)
 	require.LessOrEqual(t, o.Suspended.Idle, time.Since(allowed), "it may have been computing before")
 }
+
+func TestSuspension_EitherAVisitorOrAClaimWins(t *testing.T) {
+	t.Parallel()
+	h := newIdleHost(newWorld(t))
+	a := h.startApp(echoServer)
+	claim := func(instances ...string) (resumed []string) {
+		h.leases++
+		h.leader.send(&wire.Lease{Seq: h.leases, Duration: time.Hour, Suspend: h.after, Stopping: instances})
+		return receive(t, "an acknowledgment", h.leader.acks).Resumed
+	}
+	h.allow(shortIdle, a)
+	h.awaitSuspension(a)
+	require.Empty(t, claim(a.id))
+	refused, answer := h.session.visitLeaderless(a.dockerID)
+	refused.Kill()
+	require.True(t, answer.Refused)
+	require.True(t, h.paused(a))
+
+	require.Empty(t, claim())
+	visitor, answer := h.session.visitLeaderless(a.dockerID)
+	require.Empty(t, answer.Error)
+	defer visitor.Kill()
+	require.Equal(t, []string{a.id}, claim(a.id))
+	require.NoError(t, echo(t, visitor))
+	h.request(a)
+}

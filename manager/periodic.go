@@ -34,6 +34,7 @@ func (m *Manager) periodic() []tasks.Task {
 		MaxInactivity: m.service.Apps.MaxInactivity,
 		Grace:         func() time.Duration { return cmp.Or(m.now().SyncGrace, lifecycle.DefaultGrace) },
 		KeepSilent:    func() bool { return m.now().KeepSilent },
+		StopSuspended: m.dispatcher.StopSuspended,
 		Logger:        m.cfg.Logger,
 	})
 	checks := gateway.Checks{Hub: m.hub, Subdomains: m.cfg.Web.Apps != nil}

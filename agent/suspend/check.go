@@ -171,5 +171,12 @@ func (s *Suspender) checkSuspended(ctx context.Context, a *app, r *record) error
 			return err
 		}
 	}
+	s.mu.Lock()
+	claimed := a.claimed
+	a.resumes = a.resumes || !claimed && a.record != nil
+	s.mu.Unlock()
+	if claimed {
+		return nil
+	}
 	return s.resume(ctx, a)
 }

@@ -1,17 +1,19 @@
 // Package suspend pauses idle apps, and resumes them when they are needed. The leader only supplies each instance's idle
-// time, so resuming depends on nothing but the local Docker Engine.
+// time, so resuming an unclaimed app depends on nothing but the local Docker Engine.
 //
 // Invariants:
 //   - An app is never suspended while it is starting, failing its health check, computing or connected, or while an order
 //     for its instance is in progress.
 //   - A suspension is on disk before Docker pauses, so a restarted agent never takes it for a user's pause.
 //   - A failed resumption is retried.
+//   - Either a visitor resumes an app or the leader claims it for a stop, never both.
 package suspend
 
 import (
 	"context"
 	"errors"
 	"log/slog"
+	"slices"
 	"sync"
 	"time"
 
@@ -48,7 +50,8 @@ type app struct {
 	gone    bool      // it no longer runs, and remains only until its suspension is cleared
 	used    time.Time // the last use or computation
 	record  *record   // set from before the pause until after the unpause
-	resumes bool      // a resumption has failed
+	resumes bool      // a resumption has begun or failed
+	claimed bool      // the leader is stopping it
 	suspect bool      // it was observed unpaused, although it has a record
 
 	checking bool
@@ -124,11 +127,33 @@ func (s *Suspender) Suspended(dockerID string) bool {
 	return a != nil && a.record != nil
 }
 
+// ErrStopping is the result of Connect for a claimed app.
+var ErrStopping = errors.New("the suspended app is being stopped")
+
+// Claim reserves suspended instances for a stop, and releases all others. It returns those that it cannot reserve,
+// because they have resumed or are about to.
+func (s *Suspender) Claim(instances []string) (resumed []string) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	claimed := make(map[string]bool)
+	for _, a := range s.apps {
+		asleep := a.record != nil && !a.resumes && s.connections[a.id] == 0 && s.orders[a.instance] == 0
+		if a.claimed = (a.claimed || asleep) && slices.Contains(instances, a.instance); a.claimed {
+			claimed[a.instance] = true
+		}
+	}
+	return slices.DeleteFunc(slices.Clone(instances), func(id string) bool { return claimed[id] })
+}
+
 // Connect resumes an app if necessary, and keeps it running until done is called, which is required after an error too.
 func (s *Suspender) Connect(ctx context.Context, dockerID string) (done func(), err error) {
 	s.mu.Lock()
-	s.connections[dockerID]++
 	a := s.apps[dockerID]
+	if a != nil && a.claimed {
+		s.mu.Unlock()
+		return func() {}, ErrStopping
+	}
+	s.connections[dockerID]++
 	suspended := a != nil && a.record != nil
 	s.mu.Unlock()
 	if suspended {

@@ -189,6 +189,7 @@ var commandTable = []commandRow{
 	row[StatisticsPruned](330, 7, harmless),
 	row[AccessRequested](340, 7, harmless),
 	row[AccessDecided](341, 7),
+	row[ReplicaMoveRequested](360, 7, harmless),
 }
 
 // trait is a set of optional properties of a command.

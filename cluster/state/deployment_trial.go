@@ -200,7 +200,7 @@ func (in *Instance) close(tx *Tx, at time.Time) error {
 
 // reopen reverses leave and close. The caller saves the instance.
 func (in *Instance) reopen(tx *Tx) error {
-	in.LeavingSince, in.ClosedSince = time.Time{}, time.Time{}
+	in.LeavingSince, in.ClosedSince, in.Displaced = time.Time{}, time.Time{}, false
 	return tx.delete(bucketLeaving, []byte(in.ID))
 }
 
@@ -228,7 +228,7 @@ func (c *Container) watchProbation(tx *Tx, at time.Time) error {
 // MustRespond reports whether an instance that starts is ready only after an HTTP response without a server error.
 func (tx *Tx) MustRespond(in *Instance) (bool, error) {
 	if in.Trial || in.InPool() {
-		return in.Trial, nil
+		return in.Trial && !in.Rebalances(), nil
 	}
 	c, _, err := tx.Container(in.Container)
 	return c.StandIn != "", err

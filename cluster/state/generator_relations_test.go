@@ -152,6 +152,8 @@ func (g *generator) relateContainers(v any) {
 	case *InstanceReclaimed:
 		in := g.instanceWith(func(in *Instance) bool { return in.Spec.SeatsPerInstance() > 0 })
 		c.Instance, c.Container = in.ID, oneOf(g, "", in.Container)
+	case *ReplicaMoveRequested:
+		c.Instance = g.instanceWith(func(in *Instance) bool { return in.Spec.Replicated() }).ID
 	case *InstanceClosed:
 		c.Instance = g.anyKey(bucketLeaving)
 	case *PoolReconciled:

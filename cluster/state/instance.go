@@ -27,8 +27,12 @@ type Instance struct {
 	CreatedAt    time.Time
 	// Round is Container.Round when the instance was created.
 	Round uint64 `cbor:",omitempty"`
-	// Trial means that the instance tests the revision of a pending deployment. In a pool, it gets no requests.
-	Trial bool `cbor:",omitempty"`
+	// Trial means that the instance tests the revision of a pending deployment, or the host to which the replica with
+	// the ID Replaces is moving. In a pool, it gets no requests.
+	Trial    bool   `cbor:",omitempty"`
+	Replaces string `cbor:",omitempty"`
+	// Displaced means that the replica is leaving only to rebalance the replicas.
+	Displaced bool `cbor:",omitempty"`
 	// An instance that is being replaced gets no new visitors from LeavingSince, and no requests from ClosedSince.
 	LeavingSince, ClosedSince time.Time `cbor:",omitzero"`
 

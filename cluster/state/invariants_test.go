@@ -208,7 +208,7 @@ func (in invariants) deployment(c *Container) {
 	all, err := in.tx.InstancesOf(c.ID)
 	require.NoError(in, err)
 	for _, one := range all {
-		if one.Trial {
+		if one.Trial && !one.Rebalances() {
 			require.True(in, d.Trying(), "a trial instance outlives its trial")
 			// A restore revises a container that is being deleted, whose trial the next reconciliation abandons.
 			require.True(in, c.Revision == one.Revision || c.Status.deleting(), "a trial instance is outdated")

@@ -21,7 +21,7 @@ type plan struct {
 func (c *Container) byRound(pool []Instance) (current, outdated []Instance, p plan) {
 	for _, in := range pool {
 		switch {
-		case in.ending():
+		case in.ending() || in.Rebalances():
 		case in.Round == c.Round:
 			current = append(current, in)
 		case in.Serves():

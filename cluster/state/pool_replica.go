@@ -17,7 +17,7 @@ func (c replicas) restart(*Tx) error {
 }
 
 func (c replicas) reconcile(tx *Tx, at time.Time) error {
-	return errors.Join(c.scalePool(tx, at), c.sumUp(tx, at))
+	return errors.Join(c.advanceMove(tx, at), c.scalePool(tx, at), c.sumUp(tx, at))
 }
 
 func (c replicas) units(tx *Tx) ([]Unit, error) {

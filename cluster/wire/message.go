@@ -117,6 +117,9 @@ type Lease struct {
 	Private []string `cbor:",omitempty"`
 	// Suspend has the idle time of each instance that the host may suspend.
 	Suspend map[string]time.Duration `cbor:",omitempty"`
+	// Stopping lists the suspended instances that the leader wants to stop. Except for those in LeaseAck.Resumed, the
+	// agent refuses their visitors until a lease omits them.
+	Stopping []string `cbor:",omitempty"`
 }
 
 // LeaseAck answers a Lease at once. To the leader it is the sign of life of the host.
@@ -137,6 +140,8 @@ type LeaseAck struct {
 	// Egress supersedes Inventory.Egress.
 	Egress  *EgressStatus `cbor:",omitempty"`
 	Blocked []Blocked     `cbor:",omitempty"`
+	// Resumed are those of Lease.Stopping that are no longer suspended.
+	Resumed []string `cbor:",omitempty"`
 }
 
 // DiskSpace is how much room a disk has, in bytes. The zero value is that of a node that tells of none.

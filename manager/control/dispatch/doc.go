@@ -1,7 +1,9 @@
 // Package dispatch reconciles the observed state of Docker hosts with the desired state.
 //
 // On the leader it keeps one order stream per agent: it places instances, sends pending actions, stores the agents'
-// reports, and moves instances off hosts that are down or draining. On every manager it tracks the progress of actions.
+// reports, moves instances off hosts that are down or draining, and rebalances replicas. On every manager it tracks the
+// progress of actions.
+//
 // It has no stored state of its own, never calls Docker and never changes what users requested. Package supply brings
 // hosts their images and bundles.
 //
@@ -12,6 +14,8 @@
 //     lease has expired by then.
 //   - A drain stops an app only after the target has its image and bundles. The reconcile loop never waits for a
 //     transfer.
+//   - A suspended app is stopped only while its agents guarantee not to resume it.
+//   - Rebalancing never reduces an app's ready replicas, and closes no connection.
 //   - A host's volumes are reconciled before it receives orders, and no order mounts another user's personal volume.
 //   - An order that may run a container follows its project's current egress policy on the stream. A restricted
 //     project runs only on hosts that have verified enforcement, and is evicted from those that are known to lack it.

@@ -30,6 +30,8 @@ type leadership struct {
 	transfers    *volumetransfer.Controller
 	nextEviction time.Time
 	blocked      blockedAttempts
+	balancer     balancer
+	claimExpired time.Time // keeps freeMemory from waiting for a silent agent in each pass
 
 	running  sync.WaitGroup // streams
 	mu       sync.Mutex
@@ -45,6 +47,7 @@ func newLeadership(d *Dispatcher) *leadership {
 		draining: make(map[string]time.Time),
 		failures: newStartFailures(),
 		streams:  make(map[string]*orderStream),
+		balancer: balancer{usable: make(map[string]*usableHost)},
 		blocked:  blockedAttempts{of: make(map[string]*blockedInstance)},
 	}
 }
@@ -126,7 +129,10 @@ func (l *leadership) reconcile(ctx context.Context) error {
 	if err := p.relieve(ctx); err != nil {
 		return err
 	}
-	return p.transfers.Schedule(ctx, v.transfers)
+	if err := p.transfers.Schedule(ctx, v.transfers); err != nil {
+		return err
+	}
+	return p.rebalance(ctx)
 }
 
 // forgetDone drops what was kept of actions that are over.
@@ -244,6 +250,7 @@ func (l *leadership) openStreams(ctx context.Context, agents []state.Node) {
 			lead:   l,
 			node:   n.ID,
 			cancel: cancel,
+			claims: claims{of: make(map[string]*claim), changed: make(chan struct{}, 1)},
 			host:   hostStatus{seen: l.d.lastSeen(n.ID, l.began)},
 		}
 		l.streams[n.ID] = s

@@ -31,14 +31,20 @@ func passAck(acks chan<- uint64, seq uint64) {
 }
 
 // sendLeases sends the first lease after the host's inventory, and each next one some time after the one before was
-// answered.
+// answered, or sooner if its claims change.
 func (s *orderStream) sendLeases(ctx context.Context, acks <-chan uint64) {
 	var seq, last uint64
 	var until time.Time // of lease seq, as the host counts it
 	due := time.NewTimer(time.Hour)
 	defer due.Stop()
 	for {
+		var early <-chan struct{}
+		if seq > 0 && seq == last {
+			early = s.claims.changed
+		}
 		select {
+		case <-early:
+			due.Reset(0)
 		case got := <-acks:
 			switch {
 			case got == 0 && seq == 0 && s.isReady():
@@ -57,6 +63,9 @@ func (s *orderStream) sendLeases(ctx context.Context, acks <-chan uint64) {
 				lease.Suspend, err = tx.SuspendTimes(s.node)
 				return err
 			})
+			if err == nil {
+				lease.Stopping, err = s.claims.list(s.d.store, seq)
+			}
 			if err == nil && seq == 1 {
 				lease.Private, err = s.privateInstances()
 			}

@@ -57,7 +57,7 @@ func (p *placer) relieve(ctx context.Context) error {
 // freeMemory stops suspended apps whose memory reservations keep an instance from every host, if that lets it start. It
 // chooses the host on which users lose the least. The next pass places the instance.
 func (p *placer) freeMemory(ctx context.Context, c *state.Instance) error {
-	if c.Spec.ReservedMemory == 0 || p.freed {
+	if c.Spec.ReservedMemory == 0 || p.freed || time.Since(p.lead.claimExpired) < reliefDelay {
 		return nil
 	}
 	want := p.want(c)
@@ -121,6 +121,12 @@ func (p *placer) stoppable(node string) (units []*state.Unit, err error) {
 		units, err = tx.Stoppable(node, time.Now())
 		return err
 	})
+	units = slices.DeleteFunc(units, func(u *state.Unit) bool { // its agents could not confirm a claim
+		return slices.ContainsFunc(u.Instances, func(in state.Instance) bool {
+			h := p.hosts[in.Node]
+			return h != nil && h.Away != "" && h.Node.Health != state.Down
+		})
+	})
 	p.suspended[node] = units
 	return units, err
 }
@@ -148,13 +154,20 @@ func (p *placer) stopSuspended(ctx context.Context, node string, units []*state.
 		if err != nil {
 			return stopped, err
 		}
-		done, err := p.d.node.Propose(ctx, command)
+		began := time.Now()
+		done, err := p.d.StopSuspended(ctx, u, func() (bool, error) {
+			done, err := p.d.node.Propose(ctx, command)
+			return done == true, err
+		})
 		if code := fault.CodeOf(err); err != nil && code != fault.Conflict && code != fault.TooMany {
 			return stopped, err
 		}
-		if done == true {
+		if done {
 			stopped = true
 			p.d.counts.reclaimed.Inc()
+		} else if time.Since(began) >= claimTimeout {
+			p.lead.claimExpired = time.Now()
+			break
 		}
 	}
 	return stopped, nil

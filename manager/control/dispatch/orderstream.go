@@ -39,6 +39,7 @@ type orderStream struct {
 	writing sync.Mutex // one writer at a time
 	egress  egressSent
 	checks  checkCounter
+	claims  claims
 	// volumesSkipped is set if an inventory arrived below the feature level that stores its volumes.
 	volumesSkipped atomic.Bool
 	// relieved is when suspended apps were last stopped for the host's memory. Only the leader's pass uses it.
@@ -193,6 +194,7 @@ func (s *orderStream) listen(ctx context.Context, stream *wire.Stream, reports c
 			}
 			s.setDisk(m.Disk, m.OtherDisk)
 			s.setCondition(m)
+			s.claims.answer(m)
 			passAck(acks, m.Seq)
 			if err := errors.Join(s.updateEnforcement(m.Egress), s.noteBlocked(m.Blocked)); err != nil {
 				return err

@@ -244,6 +244,9 @@ func (p *placer) retryElsewhere(ctx context.Context, c *state.Instance, from str
 
 // place gives c to another host. Where there is none, c stays as it is and people are told why.
 func (p *placer) place(ctx context.Context, c *state.Instance, against msg.Text) error {
+	if c.Rebalances() {
+		return p.cancelMove(ctx, c)
+	}
 	id, reason := p.pick(c)
 	if id == "" {
 		if against != "" {
@@ -268,6 +271,9 @@ func (p *placer) place(ctx context.Context, c *state.Instance, against msg.Text)
 
 // failOver takes a container from a host that is down or removed to another one.
 func (p *placer) failOver(ctx context.Context, c *state.Instance) error {
+	if c.Rebalances() && c.Status.Action != state.Delete {
+		return p.cancelMove(ctx, c)
+	}
 	command := &state.ContainerLost{Container: c.ID, Generation: c.Status.Generation, From: c.Node,
 		At: time.Now().UTC()}
 	if !c.Status.Pending() || c.Status.Action != state.Delete && c.Status.Action != state.Stop {

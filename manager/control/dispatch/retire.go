@@ -18,7 +18,8 @@ const DefaultMaxStarts = 10
 const lastRequests = 10 * time.Second
 
 // retire ends an instance that is replaced, in two steps, so that no request is lost: first its visitors' next requests
-// go to others, then it is removed. Either step waits until nobody is there, but not for ever.
+// go to others, then it is removed. Either step waits until nobody is there, but not for ever,
+// except as Tx.Lingers says.
 func (l *leadership) retire(ctx context.Context, one *state.Instance) error {
 	since, patience := one.LeavingSince, l.d.settings.get().InstanceDrain
 	least := firstVisits // other managers report their visitors every second
@@ -33,6 +34,15 @@ func (l *leadership) retire(ctx context.Context, one *state.Instance) error {
 		waited < patience && l.d.cfg.Agents.Visits(one.ID) > 0 {
 		return nil
 	}
+	var lingers bool
+	visited := l.d.cfg.Agents.Visits(one.ID) > 0
+	err := l.d.store.View(func(tx *state.Tx) (err error) {
+		lingers, err = tx.Lingers(one, visited)
+		return err
+	})
+	if err != nil || lingers {
+		return err
+	}
 	now := time.Now().UTC()
 	if one.ClosedSince.IsZero() {
 		_, err := l.d.node.Propose(ctx, &state.InstanceClosed{Instance: one.ID, At: now})
@@ -42,7 +52,7 @@ func (l *leadership) retire(ctx context.Context, one *state.Instance) error {
 	if !one.InPool() {
 		action, why = state.Restart, msg.Key("The app is restarting with the deployed revision.")
 	}
-	_, err := l.d.node.Propose(ctx, &state.ActionScheduled{
+	_, err = l.d.node.Propose(ctx, &state.ActionScheduled{
 		Container:  one.ID,
 		Generation: one.Status.Generation,
 		Seen:       one.Status.State,

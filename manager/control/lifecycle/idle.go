@@ -116,13 +116,7 @@ func (c *Controller) stopUnused(ctx context.Context, threshold func(*state.Unit)
 	})
 	for i := range unused {
 		one := &unused[i]
-		done, _, err := c.request(ctx, ofUnit(one), actionRequest{
-			action: one.End,
-			why: msg.Join(" ", msg.New("The app was stopped because it was idle for %s.",
-				span(threshold(one))), one.StorageWarning()),
-			event: "container_inactive",
-			tale:  msg.New("stop app {container} because it was idle for %s", span(threshold(one))),
-		})
+		done, err := c.stopIdle(ctx, one, span(threshold(one)))
 		if err != nil {
 			return stopped, looked, err
 		}
@@ -131,6 +125,25 @@ func (c *Controller) stopUnused(ctx context.Context, threshold func(*state.Unit)
 		}
 	}
 	return stopped, looked, err
+}
+
+// stopIdle spares a suspended unit that a visitor has resumed since it was read.
+func (c *Controller) stopIdle(ctx context.Context, one *state.Unit, idle msg.Text) (bool, error) {
+	stop := func() (bool, error) {
+		done, _, err := c.request(ctx, ofUnit(one), actionRequest{
+			action:    one.End,
+			suspended: one.Suspended(),
+			why: msg.Join(" ", msg.New("The app was stopped because it was idle for %s.", idle),
+				one.StorageWarning()),
+			event: "container_inactive",
+			tale:  msg.New("stop app {container} because it was idle for %s", idle),
+		})
+		return done, err
+	}
+	if one.Suspended() {
+		return c.cfg.StopSuspended(ctx, one, stop)
+	}
+	return stop()
 }
 
 // lastUse is when a container was last used: by a visitor, by itself, or by who has acted on it.

@@ -63,9 +63,11 @@ type Config struct {
 	// Grace is how long a container may be other than it should before the first retry.
 	Grace func() time.Duration
 	// KeepSilent tells whether apps are left alone that don't answer at their heartbeat URL.
-	KeepSilent  func() bool
-	SteadyAfter time.Duration
-	Logger      *slog.Logger
+	KeepSilent func() bool
+	// StopSuspended calls stop unless a visitor has resumed the unit; see dispatch.Dispatcher.StopSuspended.
+	StopSuspended func(ctx context.Context, u *state.Unit, stop func() (bool, error)) (bool, error)
+	SteadyAfter   time.Duration
+	Logger        *slog.Logger
 }
 
 // Controller has the tasks. Its methods are for the leader, one at a time each.
@@ -103,10 +105,11 @@ func collect[T any](c *Controller, all func(*state.Tx, func(T) bool) error,
 type actionRequest struct {
 	action state.Action
 	retry  bool
-	silent bool // see state.ActionScheduled
 	why    msg.Text
 	event  string
 	tale   msg.Text // name and description
+
+	silent, suspended bool // see state.ActionScheduled
 }
 
 // subject is the instance or the unit that an action is for, as the controller has seen it.
@@ -126,7 +129,7 @@ func (c *Controller) request(ctx context.Context, to subject, w actionRequest) (
 	e.Status = state.EventSubmit
 	done, err = c.propose(ctx, &state.ActionScheduled{Container: to.id, Generation: to.Generation, Seen: to.State,
 		Action: w.action, Retry: w.retry, Silent: w.silent, Why: w.why.String(), WhyMsg: w.why, At: e.Time,
-		Event: e.ID}, e)
+		Event: e.ID, Suspended: w.suspended}, e)
 	if code := fault.CodeOf(err); code == fault.Conflict || code == fault.TooMany {
 		return false, true, nil
 	}
