@@ -167,6 +167,7 @@ func (o *orders) answerLease(l *wire.Lease) error {
 	resumed := o.agent.suspender.Claim(l.Stopping) // before the lease admits visitors
 	o.agent.lease.extend(from.Add(l.Duration))
 	disk, otherDisk := o.agent.disk.now()
+	warnings := o.agent.engine.ClassifiedWarnings()
 	return o.write(&wire.LeaseAck{
 		Seq:        l.Seq,
 		DockerAway: o.agent.watch.isAway(),
@@ -174,10 +175,13 @@ func (o *orders) answerLease(l *wire.Lease) error {
 		OtherDisk:  otherDisk,
 		Memory:     o.agent.hostMemory(),
 		Exposed:    o.agent.firewall.status(),
-		Warnings:   o.agent.engine.Warnings(),
+		Warnings:   warnings.Texts,
 		Egress:     o.agent.firewall.egressStatus(),
 		Blocked:    o.agent.firewall.egress.TakeBlocked(),
 		Resumed:    resumed,
+
+		WarningTopics: warnings.Topics,
+		Time:          time.Now().UTC(),
 	})
 }
 

@@ -98,7 +98,10 @@ func TestWarnings_AreLoggedOnceAndSentWithLeases(t *testing.T) {
 		cfg.Engine.Warn("test", msg.Verbatim(long))
 	}
 	require.Equal(t, 1, w.logs.count(long))
-	require.Contains(t, msg.Strings(o.lease(1, time.Hour).Warnings), long[:wire.MaxWarning])
+	ack := o.lease(1, time.Hour)
+	require.Contains(t, msg.Strings(ack.Warnings), long[:wire.MaxWarning])
+	require.Len(t, ack.WarningTopics, len(ack.Warnings))
+	require.NotZero(t, ack.Time)
 	cfg.Engine.Warn("test", "")
 	require.NotContains(t, msg.Strings(o.lease(2, time.Hour).Warnings), long[:wire.MaxWarning])
 }

@@ -11,6 +11,7 @@ import (
 	"github.com/gofiber/fiber/v2"
 
 	"kiosc/cluster/msg"
+	"kiosc/cluster/wire"
 	"kiosc/proxy"
 )
 
@@ -111,18 +112,17 @@ func (p *appPort) close() error {
 	return p.listener.Close()
 }
 
-// appOriginWarnings report why browsers may not reach the apps' origin on this manager.
-func (m *Manager) appOriginWarnings() (list []msg.Text) {
+// addAppOriginWarnings reports why browsers may not reach the apps' origin on this manager.
+func (m *Manager) addAppOriginWarnings(w *wire.Warnings) {
 	if problem := m.appPort.problem.Load(); problem != nil {
-		list = append(list, *problem)
+		w.Add(wire.TopicHealth, *problem)
 	}
 	// A reverse proxy has its own certificate.
 	web, name := m.cfg.Web, m.appOrigin.Hostname()
 	if name != "" && web.CertFile != "" && len(web.TrustedProxies) == 0 && !m.certificate.Covers(name) {
-		list = append(list, msg.New("The TLS certificate is not valid for %s, so browsers cannot open apps. Add "+
-			"this name to the certificate.", name))
+		w.Add(wire.TopicWebCertificate, msg.New("The TLS certificate is not valid for %s, so browsers cannot open "+
+			"apps. Add this name to the certificate.", name))
 	}
-	return list
 }
 
 // appOriginFor returns the apps' origin for a request to the site; "" if apps share the site's or have subdomains.

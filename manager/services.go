@@ -30,6 +30,7 @@ func (m *Manager) newServices() *service.Services {
 		Rotations:    m.rotator,
 		Content:      m.content,
 		Recovery:     m.recovery().Report,
+		Facts:        m.facts,
 		Backups:      m.backups,
 		Progress:     m.dispatcher,
 		Usage:        m.usage,
@@ -104,7 +105,7 @@ func (m *Manager) newNotices() *notices.Sender {
 		Mail:     m.cfg.Site.Mail,
 		Webhook:  m.cfg.Webhook,
 		Address:  m.siteAddress(),
-		Concerns: m.concerns,
+		Concerns: m.service.Checks.Concerns,
 		Pace:     m.cfg.NoticePace,
 		Logger:   m.cfg.Logger,
 	})

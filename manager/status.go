@@ -1,62 +1,31 @@
 package manager
 
 import (
-	"context"
-	"slices"
 	"time"
 
 	"kiosc/cluster/msg"
-	"kiosc/manager/auth"
+	"kiosc/cluster/wire"
 	"kiosc/manager/external/metrics"
 	"kiosc/manager/node/datadir"
-	"kiosc/manager/service/site"
 )
 
 // warnings are sentences for operators about this manager, of all parts that have any. They are asked for every second,
 // so none may take long or wait for anything.
-func (m *Manager) warnings() []msg.Text {
-	return slices.Concat(
-		m.disk.Warnings(),
-		m.nodes.Different(),
-		m.nodes.ClockWarnings(),
-		m.certificate.Warnings(time.Now()),
-		m.acme.Warnings(time.Now()),
-		m.appOriginWarnings(),
-		m.rotator.Warnings(time.Now()),
-		m.snapshots.Warnings(),
-	)
-}
-
-// concerns are what administrators should look at, as this manager sees it.
-func (m *Manager) concerns(ctx context.Context) ([]site.Concern, error) {
-	status, err := m.nodes.Cluster()
-	if err != nil {
-		return nil, err
-	}
-	undecided, err := m.service.People.DecisionsNeeded(auth.Operator())
-	if err != nil {
-		return nil, err
-	}
-	blocked, err := m.service.Images.BlockedByPush(auth.Operator())
-	if err != nil {
-		return nil, err
-	}
-	failing, err := m.snapshots.Concerns()
-	if err != nil {
-		return nil, err
-	}
-	damaged, err := m.service.Images.DamageConcerns(auth.Operator())
-	if err != nil {
-		return nil, err
-	}
-	all, err := m.tasks.Tasks(ctx)
-	return slices.Concat(site.Concerns(status, all), site.AccountConcerns(undecided), failing, damaged,
-		site.PushConcerns(blocked), site.StoreConcerns(m.content.Problems())), err
+func (m *Manager) warnings() (w wire.Warnings) {
+	w.Add(wire.TopicDisk, m.disk.Warnings()...)
+	w.Add(wire.TopicSettings, m.nodes.Different()...)
+	w.Add(wire.TopicClock, m.nodes.ClockWarnings()...)
+	w.Add(wire.TopicWebCertificate, m.certificate.Warnings(time.Now())...)
+	w.Add(wire.TopicWebCertificate, m.acme.Warnings(time.Now())...)
+	m.addAppOriginWarnings(&w)
+	w.Add(wire.TopicKeys, m.rotator.Warnings(time.Now())...)
+	w.Add(wire.TopicSetup, m.snapshots.Warnings()...)
+	return w
 }
 
 func (m *Manager) maintenanceMetrics() metrics.Maintenance {
 	source := metrics.Maintenance{
-		Warnings:    m.warnings,
+		Warnings:    func() []msg.Text { return m.warnings().Texts },
 		LastBackup:  func() (time.Time, error) { return datadir.LastBackup(m.cfg.DataDir) },
 		Credentials: m.own.Credentials,
 		Logger:      m.cfg.Logger,

@@ -79,6 +79,12 @@ func (c *Certificate) TLSConfig() *tls.Config {
 // Ends is until when the certificate is valid.
 func (c *Certificate) Ends() time.Time { return c.current.Load().Leaf.NotAfter }
 
+// IsSelfSigned reports whether the certificate is its own issuer.
+func (c *Certificate) IsSelfSigned() bool {
+	leaf := c.current.Load().Leaf
+	return leaf.CheckSignature(leaf.SignatureAlgorithm, leaf.RawTBSCertificate, leaf.Signature) == nil
+}
+
 // Covers reports whether the certificate is valid for a host name.
 func (c *Certificate) Covers(name string) bool {
 	return c.current.Load().Leaf.VerifyHostname(name) == nil

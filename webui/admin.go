@@ -16,6 +16,7 @@ func (ui *UI) registerAdmin(app *fiber.App) {
 	app.Get(overviewPath, ui.page(ui.overview))
 	app.Get("/kioscadmin/overview/tasks", ui.page(ui.adminTasks))
 	app.Post("/kioscadmin/task/:task", ui.page(ui.runTask))
+	ui.registerChecks(app)
 	ui.registerQuotas(app)
 	ui.registerImageAllowList(app)
 	ui.registerSiteNetwork(app)

@@ -2,7 +2,6 @@ package webui
 
 import (
 	"slices"
-	"strings"
 
 	"kiosc/cluster/msg"
 	"kiosc/cluster/state"
@@ -89,39 +88,6 @@ func (ui *UI) firstSteps(a auth.Actor, status site.ClusterStatus,
 		return nil, nil
 	}
 	return steps, nil
-}
-
-// setupGaps lists missing backups, email and TLS. Each can be deliberate, so they cause no notifications.
-func (ui *UI) setupGaps(v *request, tasks []site.TaskStatus) (gaps []concern, err error) {
-	unprotected, err := ui.svc.Site.StoreGaps(v.Actor)
-	if err != nil {
-		return nil, err
-	}
-	oldCommands, err := ui.svc.Site.BackupConcerns(v.Actor)
-	if err != nil {
-		return nil, err
-	}
-	for _, gap := range append(unprotected, oldCommands...) {
-		gaps = append(gaps, concern{gap.Text, gap.Page})
-	}
-	delivery, err := ui.svc.Notices.Delivery(v.Actor)
-	if err != nil {
-		return nil, err
-	}
-	if !delivery.Server {
-		gaps = append(gaps, concern{noMailServer, "/manual/monitoring#email"})
-	}
-	backedUp, err := ui.svc.Site.BackedUp(v.Actor, tasks)
-	if !backedUp && tasks != nil { // without a leader, the schedule is unknown
-		gaps = append(gaps, concern{"No backups are scheduled, and none was created in the last 7 days. Set up " +
-			"scheduled backups.", site.BackupsPage})
-	}
-	if !ui.opts.Secure(v.Ctx) && !strings.HasPrefix(ui.opts.Site, "https://") {
-		gaps = append(gaps, concern{"This site does not use TLS (HTTPS), so passwords and app data are sent " +
-			"unencrypted. Configure TLS. If a reverse proxy already provides it, set KIOSC_URL to the https:// URL.",
-			"/manual/install#https"})
-	}
-	return gaps, err
 }
 
 // isShared tells whether anybody but the owner has a role in a project.

@@ -23,14 +23,4 @@ func (p *overviewPage) addRecovery(r *site.Recovery) {
 	}
 	shown := r.Exceptions[:min(len(r.Exceptions), shownExceptions)]
 	p.Recovery = &recoveryPanel{r.Summary(time.Now()), shown, len(r.Exceptions) - len(shown)}
-	if len(shown) > 0 {
-		p.Concerns = append(p.Concerns, concern{"Not everything is recoverable.", "#recovery"})
-	}
-	if r.Lost > 0 {
-		p.Concerns = append(p.Concerns, concern{msg.New("Volumes that are no longer on any Docker host: %d.", r.Lost),
-			adminVolumesPath})
-	}
-	if r.Conflicts > 0 {
-		p.Concerns = append(p.Concerns, concern{msg.New("Volumes with a conflict: %d.", r.Conflicts), adminVolumesPath})
-	}
 }

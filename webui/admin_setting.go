@@ -10,6 +10,7 @@ import (
 	"kiosc/cluster/fault"
 	"kiosc/cluster/msg"
 	"kiosc/cluster/state"
+	"kiosc/manager/service"
 	"kiosc/manager/service/site"
 )
 
@@ -25,6 +26,14 @@ func settingText(s site.Setting, value string) msg.Text {
 		return "no"
 	}
 	return msg.Verbatim(value)
+}
+
+// defaultText describes a setting that is not set.
+func defaultText(s site.Setting) msg.Text {
+	if s.Variable == service.LocalUsersSetting { // not the same as "no"
+		return "only if an administrator invites, and not with LDAP or single sign-on"
+	}
+	return settingText(s, s.Default)
 }
 
 // settingForm is the form of a setting that can be changed here.
@@ -65,7 +74,7 @@ func settingField(s site.Setting, name string) field {
 	f := field{Name: name, Label: "Value", Value: s.SetTo, Max: state.MaxSettingValue}
 	if s.Form == "bool" {
 		f.Kind = "select"
-		f.Options = []option{{"", msg.New("Default (%s)", settingText(s, s.Default))}, {"true", "Yes"}, {"false", "No"}}
+		f.Options = []option{{"", msg.New("Default (%s)", defaultText(s))}, {"true", "Yes"}, {"false", "No"}}
 		if !slices.ContainsFunc(f.Options, func(o option) bool { return o.Value == s.SetTo }) {
 			f.Options = append(f.Options, option{s.SetTo, msg.Verbatim(s.SetTo)}) // such as on, from a command
 		}

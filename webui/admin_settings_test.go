@@ -90,7 +90,7 @@ func TestAdministratorsChangeSettings(t *testing.T) {
 	require.Contains(t, body, `value="12h"`)
 	require.Contains(t, body, "Set by root")
 
-	require.Contains(t, s.get("root", local).body, `<option value="" selected>Default (no)</option>`)
+	require.Contains(t, s.get("root", local).body, `<option value="" selected>Default (only if an administrator `)
 	require.Equal(t, http.StatusFound, s.post("root", local, "value", "true").status)
 	require.Contains(t, s.get("root", list).body, `<option value="true" selected>`)
 

@@ -7,8 +7,6 @@ import (
 	"github.com/gofiber/fiber/v2"
 )
 
-const appOriginManual = "/manual/install#app-isolation"
-
 // appOrigin returns the origin that all apps share; "" if that is the site's, or if apps have subdomains.
 func (ui *UI) appOrigin(c *fiber.Ctx) string {
 	if ui.opts.AppOrigin == nil {
@@ -38,14 +36,10 @@ func policySource(text string) string {
 	return origin.String()
 }
 
-// addAppOrigin warns if apps share the site's origin. Otherwise the page checks that the browser reaches the apps'
-// origin, because the manager cannot see the firewalls, DNS records and reverse proxies in between.
+// addAppOrigin has the page check that the browser reaches the apps' origin, because the manager cannot see the
+// firewalls, DNS records and reverse proxies in between.
 func (ui *UI) addAppOrigin(c *fiber.Ctx, p *overviewPage) {
-	switch sources := ui.appSources(c); {
-	case sources == "":
-		p.Concerns = append(p.Concerns, concern{"Apps share a browser origin with Kiosc, so every contributor is " +
-			"trusted with every visitor's account. Turn on the setting KIOSC_SEPARATE_APP_ORIGIN.", appOriginManual})
-	case ui.appOrigin(c) != "":
+	if sources := ui.appSources(c); sources != "" && ui.appOrigin(c) != "" {
 		p.AppOrigin = ui.appOrigin(c)
 		c.Set(fiber.HeaderContentSecurityPolicy, c.GetRespHeader(fiber.HeaderContentSecurityPolicy)+
 			"; connect-src 'self' "+sources)

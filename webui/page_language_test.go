@@ -144,7 +144,7 @@ func TestGermanPagesHaveNoEnglish(t *testing.T) {
 		"/timeline/PROJECT", "/account/", "/tokens/", "/tokens/create", "/notices/", "/notices/mails",
 		"/containers/import/PROJECT", "/containers/export/" + s.Publish(s.Publishable(s.Project, "5"), "1"),
 		"/notices/mails/PROJECT", "/search/?q=nginx", "/containerlist/", "/logout/", "/nowhere/",
-		"/apps/nowhere",
+		"/apps/nowhere", "/kioscadmin/checks/accept/single-manager",
 		"/kioscadmin/overview", "/kioscadmin/overview/users", "/kioscadmin/overview/containers",
 		"/kioscadmin/overview/not-in-kiosc", "/kioscadmin/overview/docker", "/kioscadmin/overview/nodes",
 		"/kioscadmin/overview/topology", "/kioscadmin/overview/quotas", "/kioscadmin/overview/images",

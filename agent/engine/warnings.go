@@ -34,13 +34,24 @@ func (e *Engine) Warn(topic string, text msg.Text) {
 	w.byTopic[topic] = text
 }
 
-// Warnings returns the node's warnings, ordered by topic and within the limits of the protocol.
-func (e *Engine) Warnings() (list []msg.Text) {
+// setupTopics are about missing features of the host. All other topics are about its firewall.
+var setupTopics = []string{"disk", "limits", "restic", "sizes"}
+
+// Warnings returns the texts of ClassifiedWarnings.
+func (e *Engine) Warnings() []msg.Text { return e.ClassifiedWarnings().Texts }
+
+// ClassifiedWarnings returns the node's warnings, ordered by topic and within the limits of the protocol.
+func (e *Engine) ClassifiedWarnings() (list wire.Warnings) {
 	w := &e.warnings
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	for _, topic := range slices.Sorted(maps.Keys(w.byTopic)) {
-		list = append(list, msg.Truncate(w.byTopic[topic], wire.MaxWarning))
+	topics := slices.Sorted(maps.Keys(w.byTopic))
+	for _, topic := range topics[:min(len(topics), wire.MaxWarnings)] {
+		class := wire.TopicFirewall
+		if slices.Contains(setupTopics, topic) {
+			class = wire.TopicSetup
+		}
+		list.Add(class, msg.Truncate(w.byTopic[topic], wire.MaxWarning))
 	}
-	return list[:min(len(list), wire.MaxWarnings)]
+	return list
 }

@@ -189,6 +189,8 @@ var commandTable = []commandRow{
 	row[StatisticsPruned](330, 7, harmless),
 	row[AccessRequested](340, 7, harmless),
 	row[AccessDecided](341, 7),
+	row[RiskAccepted](350, 7, harmless),
+	row[RiskReopened](351, 7, harmless),
 	row[ReplicaMoveRequested](360, 7, harmless),
 }
 

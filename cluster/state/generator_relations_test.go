@@ -24,6 +24,19 @@ func (g *generator) relate(v any) {
 	g.relateVersionAccess(v)
 	g.relateEgress(v)
 	g.relateWatching(v)
+	g.relateRisks(v)
+}
+
+func (g *generator) relateRisks(v any) {
+	switch c := v.(type) {
+	case *RiskAccepted:
+		if c.Risk.Code, c.Risk.Node = oneOf(g, "tls", "host-firewall"), ""; g.oneIn(2) {
+			c.Risk.Node = g.anyKey(bucketNodes)
+		}
+	case *RiskReopened:
+		r := anyRecord[AcceptedRisk](g, bucketAcceptedRisks)
+		c.Code, c.Node = r.Code, r.Node
+	}
 }
 
 func (g *generator) relateWatching(v any) {

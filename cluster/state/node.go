@@ -344,7 +344,8 @@ func (n *Node) revoke(tx *Tx, at time.Time) error {
 	tx.touch(TopicPending)
 	id := []byte(n.ID)
 	return errors.Join(tx.forgetOrphans(n.ID), tx.delete(bucketNodeKeys, id), tx.put(bucketRevoked, id, at),
-		tx.delete(bucketNodeNames, n.nameKey()), tx.delete(bucketNodes, id), tx.setHostAddresses(n.ID, nil))
+		tx.delete(bucketNodeNames, n.nameKey()), tx.delete(bucketNodes, id), tx.setHostAddresses(n.ID, nil),
+		tx.forgetRisks(n.ID))
 }
 
 // NodeKeysNoted says which keys nodes have, as the SHA-256 of the public ones by node id. A node keeps its key for as

@@ -18,6 +18,7 @@ import (
 // recordTypes has a value of each bucket's record type, or nil if the bucket holds raw bytes. The meta bucket has one
 // row per key. The property test verifies this table against the records that commands write.
 var recordTypes = map[string]any{
+	"accepted_risks":             AcceptedRisk{},
 	"accesses":                   time.Time{},
 	"announcements":              Announcement{},
 	"app_codes":                  nil,

@@ -87,6 +87,10 @@ func check(msg any) error {
 		c.egressStatus(m.Egress)
 		c.count("blocked destinations", len(m.Blocked), MaxBlocked)
 		c.count("warnings", len(m.Warnings), MaxWarnings)
+		c.count("warning topics", len(m.WarningTopics), MaxWarnings)
+		for _, topic := range m.WarningTopics {
+			c.text("warning topic", topic, maxID)
+		}
 		for _, warning := range m.Warnings {
 			c.warning(warning)
 		}

@@ -137,6 +137,10 @@ type LeaseAck struct {
 	Exposed *msg.Text `cbor:",omitempty"`
 	// Warnings are the host's other current problems, for administrators.
 	Warnings []msg.Text `cbor:",omitempty"`
+	// WarningTopics is parallel to Warnings.
+	WarningTopics []string `cbor:",omitempty"`
+	// Time is what the host's clock shows as the agent sends this.
+	Time time.Time `cbor:",omitzero"`
 	// Egress supersedes Inventory.Egress.
 	Egress  *EgressStatus `cbor:",omitempty"`
 	Blocked []Blocked     `cbor:",omitempty"`

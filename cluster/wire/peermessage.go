@@ -48,6 +48,9 @@ type PeerStatus struct {
 	// WarningMsgs and HostWarningMsgs are the warnings for translation; see msg.StoredList.
 	WarningMsgs     []msg.Text            `cbor:",omitempty"`
 	HostWarningMsgs map[string][]msg.Text `cbor:",omitempty"`
+	// WarningTopics and HostWarningTopics are parallel to the warnings.
+	WarningTopics     []string            `cbor:",omitempty"`
+	HostWarningTopics map[string][]string `cbor:",omitempty"`
 	// Settings are short hashes of the settings that must be the same on all managers, by their names.
 	Settings map[string]uint32 `cbor:",omitempty"`
 	// Fixed are settings that the manager has by a flag or variable of its own, and would have by the state otherwise.
@@ -74,6 +77,10 @@ type HostStatus struct {
 	Images *DrainImages `cbor:",omitempty"`
 	// EgressVerified is set if the host may run projects with a restricted egress policy.
 	EgressVerified bool `cbor:",omitempty"`
+	// EgressProblem is why it may not, even if no project has such a policy.
+	EgressProblem msg.Text `cbor:",omitempty"`
+	// Diagnosed is set if the agent reports its clock and the topics of its warnings, which older ones do not.
+	Diagnosed bool `cbor:",omitempty"`
 }
 
 // TaskRun is when a periodic task ran and how long it took.

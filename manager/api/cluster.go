@@ -57,6 +57,7 @@ func (a *API) registerCluster(api fiber.Router) {
 				"volumes."}},
 		})
 	a.registerStore(api)
+	a.registerChecks(api)
 	post("/nodes/drain/:node", "Drain a Docker host", answer(a.drainNode), client.DrainInput{})
 	post("/nodes/activate/:node", "Reactivate a drained Docker host", answer(a.activateNode), nil)
 	post("/nodes/label/:node", "Set or remove node labels", answer(a.labelNode), client.LabelInput{})

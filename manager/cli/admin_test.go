@@ -13,7 +13,7 @@ import (
 func TestRequests(t *testing.T) {
 	const nodes, tokens = "/kioscadmin/api/nodes/", "POST /kioscadmin/api/cluster/join-token/"
 	for line, want := range map[string]struct{ request, body string }{
-		"cluster status":                      {"GET /kioscadmin/api/cluster", ""},
+		"cluster status --json":               {"GET /kioscadmin/api/cluster", ""},
 		"node ls":                             {"GET /kioscadmin/api/cluster", ""},
 		"node inspect host-2":                 {"GET " + nodes + "retrieve/host-2", ""},
 		"node inspect a/b":                    {"GET " + nodes + "retrieve/a/b", ""},

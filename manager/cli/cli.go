@@ -97,7 +97,7 @@ func newRoot(args ...string) *cobra.Command {
 	if !slices.ContainsFunc(root.Commands(), selected) {
 		addCommands(root, adminGroup, newUser(), newToken(), newQuota(), newAudit(), newImageAllowList(),
 			newDataMount(), newSettings(), newAnnouncement(), newSync(), newRemoteSite(), newCluster(), newManagerSet(),
-			newNode(), newDocker(), newTask(), newStore(), newJoinToken())
+			newNode(), newDocker(), newTask(), newStore(), newJoinToken(), newDoctor())
 	}
 	if !slices.ContainsFunc(root.Commands(), selected) {
 		addCommands(root, serverGroup, append(serverCommands(), newImport(), newDebug(), newDemo(), newStatic())...)

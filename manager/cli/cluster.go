@@ -26,18 +26,23 @@ func newClusterStatus() *cobra.Command {
 	var checked bool
 	cmd := &cobra.Command{
 		Use: "status", Short: "Show cluster status",
-		Long: "Shows the leader, the managers and the Docker hosts as one manager sees them. It also works without a " +
-			"quorum, when the cluster is read-only.\n\n" +
+		Long: "Shows the leader, the managers and the Docker hosts as one manager sees them, and the problems that " +
+			"\"kiosc doctor\" finds. It also works without a quorum, when the cluster is read-only.\n\n" +
 			"LAG is the number of Raft log entries that a manager is behind; a few are normal. INSTANCES shows " +
 			"active/placed instances.\n\n" +
 			"With --check, the command exits with 4 if there is no quorum, the responding manager's state is stale, " +
-			"or a node that isn't drained is not ready. Warnings don't affect the exit code.",
+			"or a node that isn't drained is not ready. Other problems don't affect the exit code.",
 		Example: "  kiosc cluster status\n  kiosc cluster status --json\n  until kiosc cluster status --check; do " +
 			"sleep 1; done",
 		Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			s, err := admin.ClusterStatus(cmd.Context())
-			text := func(w io.Writer, s client.ClusterStatus) error { return showCluster(w, s, time.Now()) }
+			text := func(w io.Writer, s client.ClusterStatus) error {
+				if err := showCluster(w, s, time.Now()); err != nil {
+					return err
+				}
+				return showProblems(cmd.Context(), w, &admin, s.Nodes)
+			}
 			if err := output(cmd, &admin, text)(s, err); err != nil || !checked {
 				return err
 			}
@@ -123,10 +128,10 @@ func showCluster(w io.Writer, s client.ClusterStatus, now time.Time) error {
 		fmt.Fprintln(w, "None known yet.")
 	} else if len(agents) == 0 {
 		fmt.Fprintln(w, "No hosts have joined yet. To get a join token, run: kiosc join-token agent")
-	} else if err := table(w, agentHead, agents); err != nil {
-		return err
+	} else {
+		return table(w, agentHead, agents)
 	}
-	return showWarnings(w, s.Nodes)
+	return nil
 }
 
 // showWarnings lists what an operator should look at; nothing where there is nothing.

@@ -106,9 +106,6 @@ Docker hosts
 NAME         ID        HEALTH  AVAILABILITY  LAST CONTACT  DOCKER  CPUS    MEMORY        DISK FREE  INSTANCES  LABELS           VERSION
 host-1       dddddddd  ready   active        1m ago        28.5.2  2.5/16  8.0/31.5 GiB  -          3/5        gpu=true,rack=7  1.2.0
 ho [2Jst 2   eeeeeeee  down    drain         never         -       -       -             -          0/0        -                -
-
-Warnings
-m2  The disk is full.
 `, out.String())
 
 	s.Quorum, s.Leader, s.Nodes = false, "", s.Nodes[:3]
@@ -219,7 +216,17 @@ func TestClusterStatus_Check(t *testing.T) {
 			{Name: "host-1", Role: "agent", Health: "down", Availability: "drain"}},
 	}
 	f.answer("GET /kioscadmin/api/cluster", well)
-	f.ok("cluster", "status", "--check")
+	stdout, _, code := f.run("cluster", "status", "--check")
+	require.Zero(t, code)
+	require.Contains(t, stdout, "\nWarnings\nm1  Its disk is nearly full.\n", "an older manager has no checks")
+	f.answer("GET /kioscadmin/api/checks", client.Checks{Checks: []client.Check{
+		{Code: "tls", Severity: "critical", Status: "failed", Message: "No TLS."},
+		{Code: "mail-server", Severity: "warning", Status: "accepted", Message: "No mail."},
+	}})
+	stdout, _, code = f.run("cluster", "status", "--check")
+	require.Zero(t, code, "the checks do not affect the exit code")
+	require.Contains(t, stdout, "\ncritical  tls  No TLS.\n")
+	require.NotContains(t, stdout, "No mail.")
 
 	well.Quorum, well.Nodes[0].Health, well.Nodes[1].Availability = false, "down", "active"
 	f.answer("GET /kioscadmin/api/cluster", well)

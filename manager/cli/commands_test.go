@@ -52,6 +52,8 @@ var administration = []struct{ command, event string }{
 	{"manager-set demote m2", "manager_demote"},
 	{"manager-set promote m2", "manager_promote"},
 	{"cluster status", ""},
+	{"doctor accept mail-server --reason Unused", "risk_accept"},
+	{"doctor reopen mail-server", "risk_reopen"},
 	{"cluster reconnect {m2}", "cluster_reconnect"},
 	{"cluster rotate-key --overlap 0s", "rotate_key"},
 	{"cluster rotate-ca --leave-behind d1", "rotate_leave_behind"},

@@ -49,6 +49,11 @@ type NodeStatusOf[T ~string] struct {
 	// EgressVerified is set if the host is connected and has verified that it enforces egress policies.
 	EgressVerified bool `json:"egress_verified,omitempty"`
 
+	// Input of the manager's checks, which report it. WarningTopics is parallel to Warnings.
+	WarningTopics []string `json:"-"`
+	EgressProblem T        `json:"-"`
+	Diagnosed     bool     `json:"-"`
+
 	// Only if a single Docker host is inspected.
 	AppsBy    string                 `json:"apps_by,omitempty"` // sockets or tunnel
 	WhyTunnel string                 `json:"why_tunnel,omitempty"`

@@ -25,6 +25,7 @@ import (
 	"kiosc/manager/node/health"
 	"kiosc/manager/service/apps"
 	"kiosc/manager/service/bundles"
+	"kiosc/manager/service/checks"
 	"kiosc/manager/service/data"
 	"kiosc/manager/service/deploy"
 	"kiosc/manager/service/files"
@@ -65,6 +66,7 @@ type Services struct {
 	Notices   *notices.Service
 	Volumes   *volumes.Service
 	Versions  *versions.Service
+	Checks    *checks.Service
 
 	Operations *operations.Service
 	Publishing *publishing.Service
@@ -93,6 +95,7 @@ type Config struct {
 	Backups      site.Backups
 	Content      site.ContentStore
 	Recovery     func(context.Context) (*site.Recovery, error)
+	Facts        func() (checks.Facts, error)
 	Progress     apps.Progress
 	Usage        apps.Usage
 	Images       images.Checker
@@ -319,6 +322,15 @@ func New(cfg Config) *Services {
 		Apps:           s.Apps,
 		MaxLinkDays:    func() int { return now().MaxLinkDays },
 		Attempts:       attempts,
+	})
+	s.Checks = checks.New(checks.Config{
+		Store:    cfg.Node.Store(),
+		Timeline: s.Timeline,
+		Site:     s.Site,
+		People:   s.People,
+		Images:   s.Images,
+		Apps:     s.Apps,
+		Facts:    cfg.Facts,
 	})
 	s.Importer = importer.New(importer.Config{
 		Node:              cfg.Node,

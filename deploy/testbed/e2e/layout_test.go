@@ -240,6 +240,7 @@ func fillForLayout(k *testbed.Kiosc, b *browser) []string {
 	k.CLI("data-mount", "set", "reference-genomes", "nfs.example.org:/export/genomics/reference-genomes",
 		"--description", "Human, mouse and zebrafish, with the annotations of Ensembl")
 	k.CLI("data-mount", "give", "reference-genomes", "Demo")
+	k.CLI("doctor", "accept", "single-manager", "--reason", "A day of downtime is acceptable for this site.")
 	version := path.Base(strings.TrimSpace(k.CLI("container", "publish", running, "v1"))) // the output ends with its URL
 	pages := []string{"/", "/containerlist/", "/tokens/", "/tokens/create", "/account/", "/api/docs/",
 		"/containertemplates/site", "/containertemplates/site/create", "/project/create",
@@ -255,7 +256,7 @@ func fillForLayout(k *testbed.Kiosc, b *browser) []string {
 		"/containers/create/" + project + "?blank=true",
 		"/containers/delete/" + last, "/containers/history/" + last, "/containers/picture/" + last,
 		"/containers/packages/" + last, "/containers/statistics/" + running,
-		"/kioscadmin/overview/statistics?unused=true",
+		"/kioscadmin/overview/statistics?unused=true", "/kioscadmin/checks/accept/store-local",
 		"/kioscadmin/data-mounts/update/reference-genomes", "/containers/versions/" + running,
 		"/containers/publish/" + running, "/containers/published/" + project, "/containers/detail/" + version,
 		"/containers/share/" + version, "/containers/withdraw/" + version, "/operations/detail/" + version,

@@ -33,6 +33,7 @@ func (d *Dispatcher) Hosts() map[string]wire.HostStatus {
 			status.DockerAway = time.Since(host.dockerAway)
 		}
 		status.Images, status.EgressVerified = s.lead.supply.RescueStatus(s.node), host.egress.verified()
+		status.EgressProblem, status.Diagnosed = host.egress.Problem, host.clockOffset != nil
 		hosts[s.node] = status
 	}
 	return hosts
@@ -63,46 +64,56 @@ func (d *Dispatcher) SnapshotHosts() map[string]bool {
 	return capable
 }
 
-// Warnings are the leader's sentences for operators about Docker hosts, by node id.
-func (d *Dispatcher) Warnings() map[string][]msg.Text {
-	warnings := make(map[string][]msg.Text)
+// hostClockTolerance is how far a host's clock may be from the leader's, including the delay of its report.
+const hostClockTolerance = time.Minute
+
+// HostWarnings are the leader's sentences for operators about Docker hosts, by node id.
+func (d *Dispatcher) HostWarnings() map[string]wire.Warnings {
+	warnings := make(map[string]wire.Warnings)
 	streams := d.shownStreams()
 	if len(streams) == 0 {
 		return warnings
 	}
 	needs := d.networkNeeds(len(streams))
 	for _, s := range streams {
-		if about := s.warnings(needs); len(about) > 0 {
+		if about := s.warnings(needs); len(about.Texts) > 0 {
 			warnings[s.node] = about
 		}
 	}
 	return warnings
 }
 
-func (s *orderStream) warnings(needs networkNeeds) (list []msg.Text) {
+func (s *orderStream) warnings(needs networkNeeds) (w wire.Warnings) {
 	host := s.status()
 	if host.ready && !host.dockerAway.IsZero() {
-		list = append(list, "Its Docker Engine does not respond. Running apps are still served, but no new instances "+
-			"start on this host.")
+		w.Add(wire.TopicHealth, "Its Docker Engine does not respond. Running apps are still served, but no new "+
+			"instances start on this host.")
 	}
 	if !host.otherEngine.IsZero() {
-		list = append(list, msg.New("It reconnected with a different Docker Engine that does not have its Docker "+
+		w.Add(wire.TopicHealth, msg.New("It reconnected with a different Docker Engine that does not have its Docker "+
 			"containers. They are considered lost if this lasts for %s.", msg.Duration(s.d.grace())))
 	}
 	if host.disk.Level > disk.Enough {
-		list = append(list, msg.New("The disk with Docker's data is nearly full: %s of %s are free. No new instances "+
-			"are placed on this host until you free up disk space.", msg.Bytes(host.disk.Free),
+		w.Add(wire.TopicDisk, msg.New("The disk with Docker's data is nearly full: %s of %s are free. No new "+
+			"instances are placed on this host until you free up disk space.", msg.Bytes(host.disk.Free),
 			msg.Bytes(host.disk.Total)))
 	}
 	if why, avoided := s.lead.failures.avoided(s.node); avoided {
-		list = append(list, msg.New("Recent starts failed on this host, so other hosts are preferred for new "+
+		w.Add(wire.TopicHealth, msg.New("Recent starts failed on this host, so other hosts are preferred for new "+
 			"instances. Last error: %s", why))
 	}
 	if host.ignoresPrivate {
 		if private, err := s.privateInstances(); err != nil || len(private) > 0 {
-			list = append(list, "Its agent is too old to isolate per-user and seat instances, so other instances of "+
-				"their project can connect to them. Upgrade the agent.")
+			w.Add(wire.TopicFirewall, "Its agent is too old to isolate per-user and seat instances, so other "+
+				"instances of their project can connect to them. Upgrade the agent.")
 		}
 	}
-	return slices.Concat(list, s.deletionWarnings(), host.egress.warnings(needs), host.warnings)
+	if host.clockOffset != nil && *host.clockOffset > hostClockTolerance {
+		w.Add(wire.TopicClock, msg.New("Its clock differs from the leader's. The difference is %s.",
+			msg.Duration(host.clockOffset.Truncate(time.Minute))))
+	}
+	w.Add(wire.TopicHealth, s.deletionWarnings()...)
+	w.Add(wire.TopicFirewall, host.egress.warnings(needs)...)
+	w.AddList(host.warnings, host.topics)
+	return w
 }

@@ -81,6 +81,9 @@ type hostStatus struct {
 	memory   wire.Memory
 	exposed  *msg.Text
 	warnings []msg.Text
+	topics   []string
+	// clockOffset is how far the host's clock is from the leader's. It is nil for an older agent.
+	clockOffset *time.Duration
 	// otherEngine is since when it has another Docker Engine than it is known to have, which doesn't count yet; zero
 	// for not.
 	otherEngine time.Time
@@ -288,6 +291,10 @@ func (s *orderStream) setCondition(ack *wire.LeaseAck) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.host.exposed, s.host.warnings, s.host.memory = ack.Exposed, ack.Warnings, ack.Memory
+	s.host.topics, s.host.clockOffset = ack.WarningTopics, nil
+	if !ack.Time.IsZero() {
+		s.host.clockOffset = new(time.Since(ack.Time).Abs())
+	}
 }
 
 // setDisk keeps the disk in the worse condition. If the threshold is a percentage, that may have more free space.

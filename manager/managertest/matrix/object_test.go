@@ -78,6 +78,7 @@ func init() {
 			return tokens[0].ID
 		},
 		"task":      func(*cell) string { return "check" },
+		"check":     func(*cell) string { return "single-manager" },
 		"node role": func(*cell) string { return "agent" },
 		"me":        func(c *cell) string { return c.users[c.who.name].ID },
 		"root":      func(c *cell) string { return c.users["root"].ID },

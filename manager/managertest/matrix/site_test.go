@@ -195,6 +195,23 @@ var siteOperations = []operation{
 			"GET /kioscadmin/node/detail/{node}", "GET /follow/kioscadmin/node/detail/{node}",
 			"GET /kioscadmin/overview/nodes", "GET /kioscadmin/overview/docker",
 			"GET /kioscadmin/overview/not-in-kiosc"}},
+	{name: "run the site's checks", right: auth.Administer, in: once,
+		call: func(c *cell, a auth.Actor) error {
+			_, run := c.Service.Checks.Run(c.ctx, a)
+			_, acceptable := c.Service.Checks.Acceptable(c.ctx, a, "single-manager", "")
+			return errors.Join(run, acceptable)
+		},
+		rest:  []string{"GET /kioscadmin/api/checks"},
+		pages: []string{"GET /kioscadmin/checks/accept/{check}"}},
+	{name: "accept and reopen a risk", right: auth.Administer, in: once, conflicts: true,
+		call: func(c *cell, a auth.Actor) error {
+			_, err := c.Service.Checks.Accept(c.ctx, a, "single-manager", client.AcceptInput{Reason: "A test site."})
+			return errors.Join(err, c.Service.Checks.Reopen(c.ctx, a, "single-manager", ""))
+		},
+		rest: []string{`POST /kioscadmin/api/checks/accept/{check} {"reason":"A test site."}`,
+			`POST /kioscadmin/api/checks/reopen/{check} {}`},
+		pages: []string{"POST /kioscadmin/checks/accept/{check} reason=Test",
+			"POST /kioscadmin/checks/reopen/{check}"}},
 	{name: "see what Docker hosts have", right: auth.Administer, in: once,
 		call: func(c *cell, a auth.Actor) error { _, err := c.Service.Site.Docker(c.ctx, a, true); return err },
 		rest: []string{"GET /containers/api/docker", "GET /containers/api/docker/{node}"}},
@@ -269,13 +286,12 @@ var clusterOperations = []operation{
 		rest: []string{`POST /kioscadmin/api/cluster/rotate {"of":"key"}`}},
 	{name: "manage the content store", right: auth.Administer, in: once,
 		call: func(c *cell, a auth.Actor) error {
-			_, gaps := c.Service.Site.StoreGaps(a)
 			_, status := c.Service.Site.Store(c.ctx, a)
 			_, job := c.Service.Site.StoreJob(c.ctx, a, "job")
 			_, verify := c.Service.Site.VerifyStore(c.ctx, a, false)
 			_, migrate := c.Service.Site.MigrateStore(c.ctx, a, "")
 			_, reset := c.Service.Site.ResetStore(c.ctx, a)
-			return errors.Join(gaps, status, job, verify, migrate, reset)
+			return errors.Join(status, job, verify, migrate, reset)
 		},
 		rest: []string{"GET /kioscadmin/api/store", "GET /kioscadmin/api/store/jobs/{manager}",
 			`POST /kioscadmin/api/store/verify {}`, `POST /kioscadmin/api/store/migrate {}`,
@@ -285,7 +301,9 @@ var clusterOperations = []operation{
 			request := site.BackupRequest{Passphrase: "a long passphrase", Confirm: true}
 			b, err := c.Service.Site.Backup(c.ctx, a, request)
 			_, concerns := c.Service.Site.BackupConcerns(a)
-			return errors.Join(err, concerns, c.Service.Site.ConfirmBackup(c.ctx, a, client.BackupResult{ID: b.ID}))
+			_, failed := c.Service.Site.FailedBackup(a)
+			return errors.Join(err, concerns, failed,
+				c.Service.Site.ConfirmBackup(c.ctx, a, client.BackupResult{ID: b.ID}))
 		},
 		rest: []string{`POST /kioscadmin/api/backup?confirm=true {"passphrase":"a long passphrase"}`,
 			`POST /kioscadmin/api/backup/result {"id":"unknown"}`}},

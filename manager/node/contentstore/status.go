@@ -104,12 +104,23 @@ func (s *Service) Gaps() []msg.Text {
 	return gaps
 }
 
-// Problems is the part of Gaps that deserves a notification: a site that does not use the store has none.
-func (s *Service) Problems() []msg.Text {
-	if !s.needed() {
-		return nil
+// Condition is the result of the last check.
+type Condition struct {
+	// Checked is false before the first check. Needed is false if the site does not use the store.
+	Checked, Needed bool
+	// Location is empty if this manager has not found the store.
+	Location string
+	Problems []msg.Text
+}
+
+// Condition does not block.
+func (s *Service) Condition() Condition {
+	h := s.health.Load()
+	c := Condition{Checked: h.err != errUnchecked && h.err != errTooEarly, Needed: s.needed(), Problems: s.problems(h)}
+	if h.place != nil {
+		c.Location = h.place.name
 	}
-	return s.problems(s.health.Load())
+	return c
 }
 
 func (s *Service) needed() bool {

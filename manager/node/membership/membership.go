@@ -55,7 +55,7 @@ type Config struct {
 	// Fixed are its own values of settings that can also be set for the whole site.
 	Fixed map[string]string
 	// Warnings are sentences for operators about this manager; nil for none.
-	Warnings func() []msg.Text
+	Warnings func() wire.Warnings
 	// TaskRuns are what the leader tells of its periodic tasks.
 	TaskRuns func() map[string]wire.TaskRun
 	// LastUsage is when Docker hosts have told last what their containers use, by node id; only the leader knows.
@@ -159,13 +159,13 @@ func (n *Controller) managerSeen(id string) (last time.Time) {
 // Status is what this manager tells the others.
 func (n *Controller) Status() *wire.PeerStatus {
 	s := n.node.Status()
-	var warnings []msg.Text
+	var warnings wire.Warnings
 	if n.cfg.Warnings != nil {
 		warnings = n.cfg.Warnings()
 	}
-	hostWarnings, english := n.localHostWarnings(), make(map[string][]string)
-	for node, list := range hostWarnings {
-		english[node] = msg.Strings(list)
+	hostWarnings, english, topics := make(map[string][]msg.Text), make(map[string][]string), make(map[string][]string)
+	for node, w := range n.localHostWarnings() {
+		hostWarnings[node], english[node], topics[node] = w.Texts, msg.Strings(w.Texts), w.Topics
 	}
 	return &wire.PeerStatus{
 		Term:            s.Term,
@@ -176,8 +176,8 @@ func (n *Controller) Status() *wire.PeerStatus {
 		FeatureLevel:    uint16(state.KnownLevel),
 		Unready:         n.cfg.Health.Unready().String(),
 		Disk:            n.diskSpace(),
-		Warnings:        msg.Strings(warnings),
-		WarningMsgs:     warnings,
+		Warnings:        msg.Strings(warnings.Texts),
+		WarningMsgs:     warnings.Texts,
 		HostWarnings:    english,
 		HostWarningMsgs: hostWarnings,
 		Hosts:           n.seen(),
@@ -185,15 +185,20 @@ func (n *Controller) Status() *wire.PeerStatus {
 		Settings:        n.cfg.Settings(),
 		Fixed:           n.cfg.Fixed,
 		Time:            time.Now().UTC(),
+
+		WarningTopics:     warnings.Topics,
+		HostWarningTopics: topics,
 	}
 }
 
 // localHostWarnings are sentences for operators about Docker hosts, by node id: the leader's, and those about agents
 // that this manager has turned away.
-func (n *Controller) localHostWarnings() map[string][]msg.Text {
-	warnings := n.cfg.Dispatcher.Warnings()
+func (n *Controller) localHostWarnings() map[string]wire.Warnings {
+	warnings := n.cfg.Dispatcher.HostWarnings()
 	for node, about := range n.cfg.Hub.Warnings() {
-		warnings[node] = append(warnings[node], about)
+		w := warnings[node]
+		w.Add(wire.TopicHealth, about)
+		warnings[node] = w
 	}
 	return warnings
 }

@@ -131,15 +131,18 @@ func (n *Controller) managerStatus(node state.Node, out *site.NodeStatus) error 
 	if h, ok := n.last(node.ID); ok {
 		out.Index, out.LastContact, out.FeatureLevel = h.status.Applied, &h.at, h.status.FeatureLevel
 		out.Settings = h.status.Fixed
-		out.Warnings, out.DiskFree, out.DiskSize = msg.StoredList(h.status.Warnings, h.status.WarningMsgs),
-			h.status.Disk.Free, h.status.Disk.Total
+		out.DiskFree, out.DiskSize = h.status.Disk.Free, h.status.Disk.Total
+		var w wire.Warnings
 		switch {
 		case time.Since(h.at) >= contact:
 		case h.status.Unready == "":
 			out.Health = string(state.Ready)
 		default:
-			out.Health, out.Warnings = unready, append([]msg.Text{msg.Stored(h.status.Unready, "")}, out.Warnings...)
+			out.Health = unready
+			w.Add(wire.TopicHealth, msg.Stored(h.status.Unready, ""))
 		}
+		w.AddList(msg.StoredList(h.status.Warnings, h.status.WarningMsgs), h.status.WarningTopics)
+		out.Warnings, out.WarningTopics = w.Texts, w.Topics
 	}
 	if at := n.managerSeen(node.ID); !at.IsZero() { // this manager may have been started since
 		if out.LastContact == nil || at.After(*out.LastContact) {
@@ -173,6 +176,11 @@ func agentHealth(node *state.Node, host wire.HostStatus) string {
 	return string(node.Health)
 }
 
+// warn adds a warning to a node's status.
+func warn(out *site.NodeStatus, topic string, text msg.Text) {
+	out.Warnings, out.WarningTopics = append(out.Warnings, text), append(out.WarningTopics, topic)
+}
+
 func (n *Controller) agentStatus(node state.Node, leader heard, out *site.NodeStatus) error {
 	host, known := leader.status.Hosts[node.ID]
 	out.Health = agentHealth(&node, host)
@@ -182,25 +190,29 @@ func (n *Controller) agentStatus(node state.Node, leader heard, out *site.NodeSt
 		drainImages(&node, host.Images, out)
 	}
 	out.DiskFree, out.DiskSize, out.EgressVerified = host.Disk.Free, host.Disk.Total, host.EgressVerified
+	out.EgressProblem, out.Diagnosed = host.EgressProblem, host.Diagnosed
 	exposed := msg.Stored(node.Exposed, node.ExposedMsg)
 	if host.Exposed != nil {
 		exposed = *host.Exposed
 	}
 	out.DockerVersion, out.NetworkMode, out.Exposed = node.DockerVersion, node.NetworkMode, exposed.String()
 	if exposed != "" {
-		out.Warnings = append(out.Warnings, exposed)
+		warn(out, wire.TopicFirewall, exposed)
 	}
-	out.Warnings = append(out.Warnings, n.hostWarnings(node.ID, leader)...)
+	reported := n.hostWarnings(node.ID, leader)
+	for i, text := range reported.Texts {
+		warn(out, reported.Topics[i], text)
+	}
 	if says, ok := n.cfg.Hub.Trusting()[node.ID]; ok &&
 		time.Until(says.Until) < cmp.Or(n.cfg.CertLife, pki.DefaultLife)/4 {
-		out.Warnings = append(out.Warnings, msg.New("Its certificate expires on %s and could not be renewed. See its "+
+		warn(out, wire.TopicKeys, msg.New("Its certificate expires on %s and could not be renewed. See its "+
 			"agent's log for details.", msg.Moment(says.Until)))
 	}
 	out.CPUs, out.MemoryBytes, out.Labels = node.CPUs, node.MemoryBytes, node.AllLabels()
 	var names map[string]string
 	err := n.store.View(func(tx *state.Tx) error {
 		if tx.AwaitsVolumesOf(node.ID) {
-			out.Warnings = append(out.Warnings, "It has not reported its volumes since the restore, so no new volume "+
+			warn(out, wire.TopicHealth, "It has not reported its volumes since the restore, so no new volume "+
 				"can be created. Start or upgrade its agent, or remove the node.")
 		}
 		usage, err := tx.Usage(node.ID)
@@ -222,7 +234,7 @@ func (n *Controller) agentStatus(node state.Node, leader heard, out *site.NodeSt
 	slices.Sort(out.Managers)
 	if node.NeverConnected() {
 		if time.Since(node.JoinedAt) > expected {
-			out.Warnings = append(out.Warnings, msg.New("It has joined but never connected. See its agent's log for "+
+			warn(out, wire.TopicHealth, msg.New("It has joined but never connected. See its agent's log for "+
 				"details. If you no longer need it, remove it with: kiosc node rm %s", node.Name))
 		}
 		return err
@@ -249,7 +261,8 @@ func drainImages(node *state.Node, images *wire.DrainImages, out *site.NodeStatu
 	case !images.Checked.Equal(node.DrainBy):
 		out.ImageStep = "Looking for images that exist only on this host."
 	case images.Warning != "":
-		out.ImageWarning, out.Warnings = images.Warning, append(out.Warnings, images.Warning)
+		out.ImageWarning = images.Warning
+		warn(out, wire.TopicHealth, images.Warning)
 	}
 }
 
@@ -264,23 +277,28 @@ func withPercent(step msg.Text, percent int) msg.Text {
 // HostWarnings returns the warnings about a Docker host that managers have reported. It does not read the state.
 func (n *Controller) HostWarnings(id string) []msg.Text {
 	leader, _ := n.last(n.node.Leader())
-	return n.hostWarnings(id, leader)
+	return n.hostWarnings(id, leader).Texts
 }
 
 // hostWarnings are the leader's about a Docker host. Only where it has none, others may know of an agent that can't
 // reach the leader.
-func (n *Controller) hostWarnings(id string, leader heard) []msg.Text {
-	if list := leader.status.HostWarnings[id]; len(list) > 0 {
-		return msg.StoredList(list, leader.status.HostWarningMsgs[id])
+func (n *Controller) hostWarnings(id string, leader heard) (w wire.Warnings) {
+	from := func(h heard) wire.Warnings {
+		w.AddList(msg.StoredList(h.status.HostWarnings[id], h.status.HostWarningMsgs[id]),
+			h.status.HostWarningTopics[id])
+		return w
+	}
+	if len(leader.status.HostWarnings[id]) > 0 {
+		return from(leader)
 	}
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	for _, manager := range slices.Sorted(maps.Keys(n.heard)) {
 		if h := n.heard[manager]; time.Since(h.at) < contact && len(h.status.HostWarnings[id]) > 0 {
-			return msg.StoredList(h.status.HostWarnings[id], h.status.HostWarningMsgs[id])
+			return from(h)
 		}
 	}
-	return nil
+	return w
 }
 
 func managerNames(tx *state.Tx) (map[string]string, error) {

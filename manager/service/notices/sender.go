@@ -3,6 +3,7 @@ package notices
 import (
 	"context"
 	"log/slog"
+	"strings"
 	"sync"
 	"time"
 
@@ -15,6 +16,7 @@ import (
 
 // Node makes commands part of the state and has the state.
 type Node interface {
+	Leading() bool
 	Propose(ctx context.Context, c state.Command) (any, error)
 	Store() *state.Store
 }
@@ -156,13 +158,34 @@ func (s *Sender) note(way msg.Text, err error) {
 	}
 }
 
+// troubleKey begins the keys of the Sender's own concerns.
+const troubleKey = "notices "
+
+// Undelivered says why the last email or webhook delivery has failed. Only the leader sends, so other managers know of
+// it once administrators have been notified.
+func (s *Sender) Undelivered() (list []site.Concern, err error) {
+	if s.cfg.Node.Leading() {
+		return s.troubles(), nil
+	}
+	err = s.cfg.Node.Store().View(func(tx *state.Tx) error {
+		known, err := tx.Concerns()
+		for _, c := range known {
+			if strings.HasPrefix(c.Key, troubleKey) {
+				list = append(list, site.Concern{Key: c.Key, Text: msg.Stored(c.Text, c.TextMsg)})
+			}
+		}
+		return err
+	})
+	return list, err
+}
+
 // troubles are concerns of the Sender's own: what can't be sent in one way may reach administrators in another.
 func (s *Sender) troubles() (list []site.Concern) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	for _, way := range []string{byMail, byWebhook} {
 		if text := s.trouble[way]; text != "" {
-			list = append(list, site.Concern{Key: "notices " + way, Text: text, Patience: s.cfg.Pace.Over})
+			list = append(list, site.Concern{Key: troubleKey + way, Text: text, Patience: s.cfg.Pace.Over})
 		}
 	}
 	return list

@@ -16,7 +16,6 @@ import (
 const recentBackups = 7 * 24 * time.Hour
 
 // BackedUp reports whether backups are scheduled, or one succeeded in the last week, for example in a cron job.
-// Concerns reports a scheduled backup that has failed.
 func (s *Service) BackedUp(a auth.Actor, tasks []TaskStatus) (succeeded bool, err error) {
 	if err := a.CheckAdmin(); err != nil {
 		return false, err
@@ -29,6 +28,20 @@ func (s *Service) BackedUp(a auth.Actor, tasks []TaskStatus) (succeeded bool, er
 		return !succeeded
 	})
 	return succeeded, err
+}
+
+// FailedBackup returns the time of the last week's latest finished backup if it has failed, and otherwise zero.
+func (s *Service) FailedBackup(a auth.Actor) (at time.Time, err error) {
+	if err := a.CheckAdmin(); err != nil {
+		return at, err
+	}
+	err = s.backupEvents(recentBackups, func(e *state.Event) (more bool) {
+		if e.Status == state.EventFailed && e.Of != "" { // a refused request has not begun a backup
+			at = e.Time
+		}
+		return at.IsZero() && e.Status != state.EventOK
+	})
+	return at, err
 }
 
 // BackupConcerns reports clients that take unencrypted backups, or whose backups are not counted. Only each client's

@@ -4,7 +4,6 @@ import (
 	"context"
 
 	"kiosc/cluster/fault"
-	"kiosc/cluster/msg"
 	"kiosc/cluster/state"
 	"kiosc/manager/auth"
 	"kiosc/manager/client"
@@ -19,31 +18,9 @@ type ContentStore interface {
 	Migrate(ctx context.Context, a auth.Actor, destination string, e state.Event) (client.StoreJob, error)
 	Progress(ctx context.Context, id string) (client.StoreJob, error)
 	Reset(ctx context.Context) error
-	// Gaps says what is unprotected, and why. It does not block.
-	Gaps() []msg.Text
 }
 
-const (
-	// storePage is the manual's page about the content store.
-	storePage   = "/manual/backups#content-store"
-	maxLocation = 512 // bytes
-)
-
-// StoreConcerns turns problems of the content store into concerns.
-func StoreConcerns(problems []msg.Text) (list []Concern) {
-	for _, text := range problems {
-		list = append(list, Concern{"store " + cause(text.String()), text, storePage, patience})
-	}
-	return list
-}
-
-// StoreGaps tells administrators what the content store does not protect.
-func (s *Service) StoreGaps(a auth.Actor) ([]Concern, error) {
-	if err := a.CheckAdmin(); err != nil || s.cfg.Content == nil {
-		return nil, err
-	}
-	return StoreConcerns(s.cfg.Content.Gaps()), nil
-}
+const maxLocation = 512 // bytes
 
 // Store checks the content store, for administrators.
 func (s *Service) Store(ctx context.Context, a auth.Actor) (client.StoreStatus, error) {
