@@ -3,10 +3,12 @@ package agent
 import (
 	"context"
 	"errors"
+	"io/fs"
 	"sync/atomic"
 	"time"
 
 	"kiosc/agent/engine"
+	"kiosc/cluster/msg"
 	"kiosc/cluster/wire"
 )
 
@@ -36,9 +38,12 @@ func (a *Agent) measureDisk(ctx context.Context) {
 		case errors.Is(err, engine.ErrElsewhere):
 			a.logger.Warn("cannot determine the free disk space for Docker's data", "reason", err)
 			return
-		case err != nil:
+		case errors.As(err, new(*fs.PathError)):
+			a.engine.Warn("statfs", msg.New("The disk with Docker's data is not monitored: %s.", err.Error()))
+		case err != nil: // the watch reports that Docker does not respond
 			a.logger.Debug("cannot measure the free disk space for Docker's data", "error", err)
 		default:
+			a.engine.Warn("statfs", "")
 			var last [2]wire.DiskSpace
 			copy(last[:], disks)
 			a.disk.last.Store(&last)

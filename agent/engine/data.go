@@ -130,9 +130,14 @@ func findDirectory(ctx context.Context, d wire.DataMount, allowed datamount.Sour
 func directory(d wire.DataMount, allowed datamount.Source, own []datamount.Source) (string, error) {
 	fault := func(format string, args ...any) error { return &dataFault{d.Name, fmt.Sprintf(format, args...)} }
 	unseen := func(dir string, err error) error {
-		if errors.Is(err, fs.ErrPermission) {
+		switch hidden := sandboxRemedy(dir); {
+		case hidden != "":
+			return fault("the agent cannot access %s. %s", dir, hidden.String())
+		case errors.Is(err, fs.ErrPermission):
 			return fault("the agent's user cannot access %s; grant it execute permission on the parent "+
 				"directories", dir)
+		case !errors.Is(err, fs.ErrNotExist) && !errors.Is(err, syscall.ENOTDIR):
+			return fault("%v", err)
 		}
 		return fault("the directory %s does not exist; mount or create it, or remove this host from the data "+
 			"mount", dir)
@@ -142,6 +147,9 @@ func directory(d wire.DataMount, allowed datamount.Source, own []datamount.Sourc
 	}
 	at, err := filepath.EvalSymlinks(string(allowed))
 	if err != nil {
+		if failed, ok := errors.AsType[*fs.PathError](err); ok && sandboxRemedy(failed.Path) != "" {
+			return "", unseen(failed.Path, err) // the source can be a link into a hidden directory
+		}
 		return "", unseen(string(allowed), err)
 	}
 	rest := strings.TrimPrefix(path.Join(string(d.Source), d.Folder), string(allowed))

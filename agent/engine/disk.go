@@ -50,7 +50,7 @@ func (e *Engine) Disks(ctx context.Context) (disks []wire.DiskSpace, err error) 
 	for _, path := range *paths {
 		var s syscall.Statfs_t
 		if err := syscall.Statfs(path, &s); err != nil {
-			return nil, fmt.Errorf("measuring the free space of %s: %w", path, err)
+			return nil, &fs.PathError{Op: "measuring the free space of", Path: path, Err: err}
 		}
 		disks = append(disks, wire.DiskSpace{Free: s.Bavail * uint64(s.Bsize), Total: s.Blocks * uint64(s.Bsize)})
 	}
@@ -80,6 +80,12 @@ func (e *Engine) findData(ctx context.Context) ([]string, error) {
 		if root != "" {
 			root = "/" // its writable layer is in containerd's root
 		}
+	case local && errors.Is(err, fs.ErrPermission):
+		e.Warn("disk", msg.New("The disk with Docker's data is not monitored, because the agent cannot access %s. %s",
+			info.DockerRootDir, accessRemedy(info.DockerRootDir)))
+		fallthrough
+	case err != nil:
+		return nil, fmt.Errorf("%w: %w", ErrElsewhere, err)
 	default:
 		return nil, ErrElsewhere
 	}
@@ -89,6 +95,9 @@ func (e *Engine) findData(ctx context.Context) ([]string, error) {
 	} else if root != "" {
 		warning = msg.New("The disk with Docker's images is not monitored, because the agent cannot access %s. Set "+
 			"KIOSC_CONTAINERD_ROOT to containerd's root directory.", root)
+		if errors.Is(err, fs.ErrPermission) {
+			warning = msg.Join(" ", warning, accessRemedy(root))
+		}
 	}
 	e.Warn("disk", warning)
 	return paths, nil
@@ -108,7 +117,13 @@ func (e *Engine) containerdRoot(info *system.Info) string {
 	case ownsContainerd(info):
 		return ""
 	}
-	config, _ := os.ReadFile(containerdConfig) // optional
+	config, err := os.ReadFile(containerdConfig)
+	var warning msg.Text
+	if err != nil && !errors.Is(err, fs.ErrNotExist) {
+		warning = msg.New("The agent may monitor the wrong disk, because it cannot read containerd's configuration "+
+			"(%s). Set KIOSC_CONTAINERD_ROOT to containerd's root directory.", err.Error())
+	}
+	e.Warn("containerd", warning)
 	if match := rootSetting.FindSubmatch(config); match != nil {
 		return string(match[1])
 	}
@@ -123,5 +138,6 @@ func ownsContainerd(info *system.Info) bool {
 	// Docker 26 and older do not report the address. They prefer the system's containerd if that is running.
 	_, own := os.Stat(filepath.Join(info.DockerRootDir, "containerd", "daemon"))
 	_, shared := os.Stat(containerdSocket)
-	return own == nil && errors.Is(shared, fs.ErrNotExist)
+	// Only root can look into Docker's data root.
+	return (own == nil || errors.Is(own, fs.ErrPermission)) && errors.Is(shared, fs.ErrNotExist)
 }

@@ -26,22 +26,30 @@ func (e *Engine) listenForHelper(name string) *helperSocket {
 	if e.cfg.StateDir == "" || e.helpers.noSocket.Load() {
 		return nil
 	}
+	socket, err := e.openHelperSocket(name)
+	if err != nil {
+		e.logger.Info("cannot open a socket for a helper container, so its transfer is slower", "reason", err)
+	}
+	return socket
+}
+
+func (e *Engine) openHelperSocket(name string) (*helperSocket, error) {
 	path, err := filepath.Abs(e.socketDir())
-	if errors.Join(err, os.MkdirAll(path, 0o700)) != nil {
-		return nil
+	if err := errors.Join(err, os.MkdirAll(path, 0o700)); err != nil {
+		return nil, err
 	}
 	dir, err := os.Open(path)
 	if err != nil {
-		return nil
+		return nil, err
 	}
 	defer dir.Close()
 	// The real path can be too long for a socket address.
 	l, err := net.ListenUnix("unix", &net.UnixAddr{Name: fmt.Sprintf("/proc/self/fd/%d/%s", dir.Fd(), name)})
 	if err != nil {
-		return nil
+		return nil, err
 	}
 	l.SetUnlinkOnClose(false)
-	return &helperSocket{l, filepath.Join(path, name)}
+	return &helperSocket{l, filepath.Join(path, name)}, nil
 }
 
 func (s *helperSocket) mount() mount.Mount {

@@ -69,7 +69,10 @@ func (e *Engine) copyTrustFile(ctx context.Context, name string, job *transfer.I
 	}
 	files := [][]byte{[]byte(job.CA)}
 	for _, file := range systemRoots {
-		roots, _ := os.ReadFile(file) // a host has at most one of them
+		roots, err := os.ReadFile(file)
+		if err != nil && !errors.Is(err, os.ErrNotExist) { // a host has at most one of them
+			e.logger.Warn("an installation cannot use this host's CA certificates", "error", err)
+		}
 		files = append(files, roots)
 	}
 	for _, file := range rootFilesOf(&info) {

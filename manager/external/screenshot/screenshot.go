@@ -77,7 +77,12 @@ func (b *Browser) Take(ctx context.Context, page, door string) (png []byte, err 
 	case ctx.Err() != nil:
 		err = ctx.Err()
 	}
-	b.log.Warn("taking a screenshot failed", "browser", b.program, "error", err, "output", lastLines(said.String()))
+	log := b.log
+	if os.Getenv("INVOCATION_ID") != "" { // set by systemd
+		log = log.With("hint", "the browser needs MemoryDenyWriteExecute=no, RestrictNamespaces=no and "+
+			"SystemCallFilter= in the unit; add them with systemctl edit kiosc-manager")
+	}
+	log.Warn("taking a screenshot failed", "browser", b.program, "error", err, "output", lastLines(said.String()))
 	if errors.Is(err, context.DeadlineExceeded) {
 		return nil, fault.New(fault.Unavailable, "The screenshot timed out while loading the app. Try again later.")
 	}
