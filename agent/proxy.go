@@ -111,27 +111,9 @@ func (a *Agent) dialContainer(ctx context.Context, to wire.ProxyHeader) (net.Con
 	}
 	answer := &wire.ProxyAnswer{Error: err.Error(), Refused: errors.Is(err, engine.ErrRefused)}
 	if answer.Refused {
-		answer.Listening = a.listening(ctx, to)
+		answer.Listening, answer.ListeningUnknown = a.readiness.listening(ctx, to, firstLookWait)
 	}
 	return nil, answer
-}
-
-// listening is where an app listens that doesn't accept connections at its port. It is empty where visitors will reach
-// the app in a moment, because it has just begun to listen.
-func (a *Agent) listening(ctx context.Context, to wire.ProxyHeader) (all []string) {
-	found, err := a.engine.Listening(ctx, to.DockerID)
-	if err != nil {
-		a.logger.Debug("cannot determine an app's listening ports", "container", to.Container, "error", err)
-	}
-	for _, at := range found {
-		if at.Addr().IsUnspecified() && int(at.Port()) == to.Port {
-			return nil
-		}
-		if len(all) < wire.MaxListening {
-			all = append(all, at.String())
-		}
-	}
-	return all
 }
 
 // tlsConn is a connection to an app that speaks TLS.

@@ -32,6 +32,9 @@ type readiness struct {
 	ctx    context.Context
 	cancel context.CancelFunc
 	all    sync.WaitGroup
+	// ask is Engine.AskListening, except in tests. asking has a slot for each call.
+	ask    func(ctx context.Context, dockerID string) ([]netip.AddrPort, error)
+	asking chan struct{}
 
 	mu     sync.Mutex
 	probes map[string]*probe // by Docker ID
@@ -43,10 +46,13 @@ type probe struct {
 	closed *wire.ClosedPort // nil once the port is open; replaced, never modified
 	// findings are the result of wire.Spec.Check.
 	findings []wire.Finding
+	started  time.Time // of the process
+	ports    hiddenPorts
 }
 
 func newReadiness(a *Agent) *readiness {
 	r := &readiness{agent: a, probes: make(map[string]*probe)}
+	r.ask, r.asking = a.engine.AskListening, make(chan struct{}, maxPortHelpers)
 	r.ctx, r.cancel = context.WithCancel(context.Background())
 	return r
 }
@@ -76,7 +82,7 @@ func (r *readiness) annotate(o *wire.Observed) {
 		r.probes[o.DockerID], o.Closed = &probe{cancel: func() {}}, nil
 	case isRunning(*o) && o.Port != 0 && r.ctx.Err() == nil:
 		ctx, cancel := context.WithCancel(r.ctx)
-		p, app := &probe{cancel: cancel, ended: ctx.Done(), closed: o.Closed}, *o
+		p, app := &probe{cancel: cancel, ended: ctx.Done(), closed: o.Closed, started: o.StartedAt}, *o
 		r.probes[o.DockerID] = p
 		r.all.Go(func() {
 			defer cancel()
@@ -118,12 +124,12 @@ func (r *readiness) await(ctx context.Context, p *probe, o wire.Observed) {
 		case time.Since(diagnosed) >= diagnoseInterval:
 			diagnosed = time.Now()
 			to := wire.ProxyHeader{Container: o.Container, DockerID: o.DockerID, Port: o.Port}
-			now := &wire.ClosedPort{
-				Port:      o.Port,
-				Listening: r.agent.listening(ctx, to),
-				Overdue:   time.Since(o.StartedAt) >= overdueAfter,
-			}
-			if now.Overdue != last.Overdue || !slices.Equal(now.Listening, last.Listening) {
+			listening, unknown := r.listening(ctx, to, 0)
+			now := &wire.ClosedPort{Port: o.Port, Listening: listening}
+			now.Overdue = time.Since(o.StartedAt) >= overdueAfter
+			now.Unknown = unknown && now.Overdue // nobody sees it earlier, so it is not worth a report
+			if now.Overdue != last.Overdue || now.Unknown != last.Unknown ||
+				!slices.Equal(now.Listening, last.Listening) {
 				last = now
 				r.report(ctx, p, o, now)
 				// Back off, so that an app that keeps changing its ports cannot flood the Raft log.

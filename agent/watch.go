@@ -2,6 +2,7 @@ package agent
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"errors"
 	"hash/crc32"
@@ -125,7 +126,7 @@ func (w *watch) interrupted(o *wire.Observed) bool {
 		return false
 	}
 	if w.fresh {
-		boot := bootTime()
+		boot := bootTime(w.agent.logger)
 		return o.ExitCode == exitLost || !o.StartedAt.IsZero() && o.StartedAt.Before(boot)
 	}
 	at, ended := w.ended[o.DockerID]
@@ -133,9 +134,10 @@ func (w *watch) interrupted(o *wire.Observed) bool {
 }
 
 // bootTime is when this machine was started; zero where that can't be told.
-func bootTime() time.Time {
+func bootTime(logger *slog.Logger) time.Time {
 	stat, err := os.ReadFile("/proc/stat")
 	if err != nil {
+		logger.Warn("cannot determine whether a reboot has stopped an app", "error", err)
 		return time.Time{}
 	}
 	for line := range bytes.Lines(stat) {
@@ -225,6 +227,7 @@ func (a *Agent) observe(ctx context.Context, container, dockerID string) error {
 	lock := &a.watch.observing[byte(crc32.ChecksumIEEE([]byte(dockerID)))]
 	lock.Lock()
 	defer lock.Unlock()
+	peak := a.sampler.peak(dockerID) // first, because the next sample drops it
 	o, err := a.engine.Inspect(ctx, dockerID)
 	switch {
 	case errors.Is(err, engine.ErrNotFound):
@@ -233,9 +236,7 @@ func (a *Agent) observe(ctx context.Context, container, dockerID string) error {
 	case err != nil:
 		return err
 	}
-	if o.OutOfMemory != nil {
-		o.OutOfMemory.Peak = a.sampler.peak(dockerID)
-	}
+	setPeak(&o, peak)
 	a.watch.note(&o)
 	a.annotate(&o)
 	report := &wire.Report{Container: container, State: o.State, Observed: o}
@@ -243,8 +244,15 @@ func (a *Agent) observe(ctx context.Context, container, dockerID string) error {
 	return a.reports.add(ctx, report)
 }
 
+func setPeak(o *wire.Observed, peak uint64) {
+	if memory := cmp.Or(o.OutOfMemory, o.LikelyOutOfMemory); memory != nil {
+		memory.Peak = max(memory.Peak, peak)
+	}
+}
+
 // annotate passes an observation to the parts that follow Docker containers, which add what they know.
 func (a *Agent) annotate(o *wire.Observed) {
+	setPeak(o, a.sampler.peak(o.DockerID))
 	a.hearts.tell(o)
 	a.readiness.annotate(o)
 	a.suspender.Observe(o)

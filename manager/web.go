@@ -134,7 +134,8 @@ func (m *Manager) openTracer() error {
 func (m *Manager) front() (*fiber.App, *proxy.Server, error) {
 	web := m.cfg.Web
 	prefix := proxy.CookiePrefix(web.Site)
-	gate := &gateway.Gateway{Services: m.service, Store: m.store, Visits: m.visits}
+	gate := &gateway.Gateway{Services: m.service, Store: m.store, Visits: m.visits,
+		Dialer: gateway.Dialer{Hub: m.hub, Health: m.health}}
 	options := webui.Options{Version: m.cfg.Build, Logger: m.cfg.Logger, CookiePrefix: prefix,
 		Secure:       func(c *fiber.Ctx) bool { return prefix != "" || secure(c) },
 		SameOrigin:   proxy.SameOrigin,
@@ -169,7 +170,7 @@ func (m *Manager) front() (*fiber.App, *proxy.Server, error) {
 	app.Handler() // builds the routes, which Server alone would not
 	return app, proxy.New(proxy.Config{
 		Gate:           gate,
-		Dialer:         gateway.Dialer{Hub: m.hub, Health: m.health},
+		Dialer:         gate.Dialer,
 		App:            app.Server(),
 		Uploads:        incoming.Server(app),
 		IsUpload:       incoming.IsUpload,

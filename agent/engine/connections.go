@@ -32,19 +32,24 @@ func init() {
 // Connected reports whether a running Docker container has a TCP connection with anything but itself. It asks a helper
 // in the container's network namespace, because a confined agent cannot see other processes.
 func (e *Engine) Connected(ctx context.Context, dockerID string) (bool, error) {
+	connected := true
+	err := e.askInNetwork(ctx, dockerID, connectionsMode, &connected)
+	return connected, err
+}
+
+// askInNetwork runs a helper mode in a Docker container's network namespace, and decodes its report into result.
+func (e *Engine) askInNetwork(ctx context.Context, dockerID, mode string, result any) error {
 	if err := e.own(ctx, dockerID); err != nil {
-		return false, err
+		return err
 	}
 	ctx, cancel := context.WithTimeout(ctx, callTimeout)
 	defer cancel()
-	connected := true
-	err := e.RunHelper(ctx, Helper{
-		Mode:      connectionsMode,
+	return e.RunHelper(ctx, Helper{
+		Mode:      mode,
 		Memory:    connectionsMemory,
-		Report:    func(r helper.Report) error { return r.Decode(&connected) },
+		Report:    func(r helper.Report) error { return r.Decode(result) },
 		networkOf: dockerID,
 	}, nil)
-	return connected, err
 }
 
 func connectedIn(process string) (bool, error) {

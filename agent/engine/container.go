@@ -93,12 +93,15 @@ func (e *Engine) Inspect(ctx context.Context, dockerID string) (wire.Observed, e
 	if at, err := time.Parse(time.RFC3339Nano, info.State.StartedAt); err == nil && at.Year() > 1 {
 		o.StartedAt = at.UTC()
 	}
-	// Docker also says so of an app that has lost one of its processes, and later ended as it should.
-	if info.State.OOMKilled && !info.State.Running && info.State.ExitCode != 0 {
-		o.OutOfMemory = &wire.OutOfMemory{}
-		if info.HostConfig != nil {
-			o.OutOfMemory.Limit = info.HostConfig.Memory
-		}
+	var memory wire.OutOfMemory
+	if info.HostConfig != nil {
+		memory.Limit = info.HostConfig.Memory
+	}
+	switch e.cachedCause(ctx, &info) {
+	case outOfMemory:
+		o.OutOfMemory = &memory
+	case likelyOutOfMemory:
+		o.LikelyOutOfMemory = &memory
 	}
 	o.IP, o.HostPort = e.reachedAt(info)
 	o.Port, _ = strconv.Atoi(info.Config.Labels[labelPort]) // older agents set no label
@@ -334,6 +337,7 @@ func (e *Engine) Remove(ctx context.Context, dockerID string) error {
 		return err
 	}
 	e.owned.Delete(info.ID)
+	e.causes.Delete(info.ID)
 	if err := e.pruneExports(ctx, info.Mounts); err != nil {
 		e.logger.Warn("cannot remove a data mount's volume", "error", err)
 	}

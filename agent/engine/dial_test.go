@@ -92,6 +92,11 @@ func testWhereAnAppListens(t *testing.T) {
 			return len(found) == 1 && (found[0] == want || found[0].Port() == want.Port() &&
 				found[0].Addr().IsUnspecified() && want.Addr().IsUnspecified())
 		})
+		seen, err := e.Listening(t.Context(), dockerID)
+		require.NoError(t, err)
+		asked, err := e.AskListening(t.Context(), dockerID)
+		require.NoError(t, err)
+		require.Equal(t, seen, asked)
 	}
 	_, dockerID := startApp(t, e, "wait")
 	found, err := e.Listening(t.Context(), dockerID)

@@ -116,6 +116,7 @@ type Engine struct {
 	addresses addresses
 	warnings  warnings
 	owned     sync.Map                 // Docker ids whose label was seen
+	causes    sync.Map                 // Docker id → knownCause
 	id        atomic.Value             // the engine's own id; none until it was asked
 	dataPaths atomic.Pointer[[]string] // cached result of findData
 	dataStale atomic.Bool              // Docker may have restarted since findData

@@ -34,8 +34,7 @@ func (e *Engine) Events(ctx context.Context, ready func(), f func(Event) error) 
 		args.Add("event", action)
 	}
 	// Docker tells what happened since then first, however long it takes until the subscription stands.
-	since := fmt.Sprintf("%d.%09d", now.Unix(), now.Nanosecond())
-	messages, failed := e.docker.Events(ctx, events.ListOptions{Since: since, Filters: args})
+	messages, failed := e.docker.Events(ctx, events.ListOptions{Since: eventTime(now), Filters: args})
 	e.addresses.forgetAll() // what has changed without a subscription went unseen
 	hung := make(chan struct{})
 	var watching sync.WaitGroup
@@ -55,6 +54,7 @@ func (e *Engine) Events(ctx context.Context, ready func(), f func(Event) error) 
 		case m := <-messages:
 			if m.Action == events.ActionDestroy {
 				e.owned.Delete(m.Actor.ID)
+				e.causes.Delete(m.Actor.ID)
 			}
 			e.addresses.forget(m.Actor.ID)
 			event := Event{

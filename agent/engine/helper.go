@@ -1,6 +1,7 @@
 package engine
 
 import (
+	"cmp"
 	"context"
 	"crypto/rand"
 	"errors"
@@ -34,11 +35,10 @@ const (
 	helperProcesses     = 256
 	// exitTimeout is how long a helper may take to explain why its stream has broken.
 	exitTimeout = 5 * time.Second
-	exitKilled  = 137
 )
 
 // Helper describes a throwaway container that runs a mode of this binary. It has a read-only root, and no network
-// except in Connected. /tmp is writable and counts as memory.
+// except in Connected and AskListening. /tmp is writable and counts as memory.
 type Helper struct {
 	// Mode is a name that was passed to helper.Register.
 	Mode      string
@@ -103,6 +103,11 @@ func (e *Engine) RunHelper(ctx context.Context, h Helper, talk func(*HelperStrea
 		return err
 	}
 	defer stream.release()
+	peak := e.watchMemory(ctx, name)
+	defer peak()
+	memory := func() wire.OutOfMemory {
+		return wire.OutOfMemory{Limit: cmp.Or(h.Memory, defaultHelperMemory), Peak: peak()}
+	}
 	stream.ctx = ctx
 	context.AfterFunc(ctx, stream.release)
 	if talk != nil {
@@ -117,12 +122,14 @@ func (e *Engine) RunHelper(ctx context.Context, h Helper, talk func(*HelperStrea
 	}
 	var failure *helper.Failure
 	switch end := stream.output.End(); {
-	case errors.As(end, &failure):
+	case errors.As(end, &failure) && strings.Contains(failure.Error(), "(signal: killed)"): // a child, such as restic
+		return helperKilled(likelyOutOfMemory, memory())
+	case failure != nil:
 		return failure
 	case err != nil && ctx.Err() != nil:
 		return context.Cause(ctx)
 	case errors.Is(end, helper.ErrCutOff):
-		return e.explainExit(ctx, name, stream.stderr())
+		return e.explainExit(ctx, name, stream.stderr(), memory())
 	}
 	return err
 }
@@ -312,16 +319,22 @@ func (e *Engine) describeHelper(h Helper) (*container.Config, *container.HostCon
 }
 
 // explainExit describes a helper that has terminated before its mode returned.
-func (e *Engine) explainExit(ctx context.Context, name string, stderr []byte) error {
-	ctx, cancel := context.WithTimeout(ctx, exitTimeout)
+func (e *Engine) explainExit(ctx context.Context, name string, stderr []byte, memory wire.OutOfMemory) error {
+	wait, cancel := context.WithTimeout(ctx, exitTimeout)
 	defer cancel()
-	exited, failed := e.docker.ContainerWait(ctx, name, container.WaitConditionNotRunning)
+	exited, failed := e.docker.ContainerWait(wait, name, container.WaitConditionNotRunning)
 	select {
 	case err := <-failed:
 		return explain(err, "the connection to a helper container was lost")
 	case exit := <-exited:
 		if exit.StatusCode == exitKilled {
-			return msg.Error("the Docker container for this operation was killed or ran out of memory")
+			info, err := e.inspect(ctx, name)
+			if err != nil { // somebody has removed it
+				return helperKilled(otherCause, memory)
+			}
+			e.owned.Delete(info.ID)
+			cause, _ := e.causeOfExit(ctx, &info)
+			return helperKilled(cause, memory)
 		}
 		return fmt.Errorf("the helper container exited with status %d: %s", exit.StatusCode,
 			strings.ToValidUTF8(strings.TrimSpace(string(stderr)), "?"))

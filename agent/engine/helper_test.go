@@ -25,6 +25,10 @@ func init() {
 		case "store":
 			data, err := io.ReadAll(conn)
 			return errors.Join(err, os.WriteFile("/volume/file", data, 0o600), conn.Report(len(data)))
+		case "killed":
+			os.Exit(137)
+		case "child killed":
+			return errors.New("restic backup failed: (signal: killed)")
 		case "transport":
 			_, socket := conn.Reader.(*net.UnixConn)
 			return fmt.Errorf("socket: %t", socket)
@@ -111,6 +115,10 @@ func testHelpers(t *testing.T) {
 	require.ErrorContains(t, e.RunHelper(ctx, with(staging, false, "crash"), nil), "status 3: last words")
 
 	require.ErrorContains(t, e.RunHelper(ctx, with(staging, false, "transport"), nil), "socket: true")
+	for _, arg := range []string{"killed", "child killed"} {
+		require.ErrorContains(t, e.RunHelper(ctx, with(staging, false, arg), nil),
+			"probably because it ran out of memory. Its limit is 1")
+	}
 
 	// For Docker, as for an agent in a container, this path does not exist.
 	dir, err := os.Open(t.TempDir())

@@ -264,6 +264,8 @@ func (e *Engine) runInstall(ctx context.Context, name string, out io.Writer) (re
 	if err := e.Start(ctx, name); err != nil {
 		return result, err
 	}
+	peak := e.watchMemory(ctx, name)
+	defer peak()
 	if _, err := stdcopy.StdCopy(out, out, conn.Reader); err != nil {
 		return result, explain(err, "reading the output")
 	}
@@ -279,7 +281,10 @@ func (e *Engine) runInstall(ctx context.Context, name string, out io.Writer) (re
 		return result, err
 	}
 	e.owned.Delete(info.ID)
-	result.OutOfMemory = result.ExitCode != 0 && info.State.OOMKilled
+	if cause, _ := e.causeOfExit(ctx, &info); cause != otherCause {
+		result.OutOfMemory, result.LikelyOutOfMemory = cause == outOfMemory, cause == likelyOutOfMemory
+		result.PeakMemory = peak()
+	}
 	return result, nil
 }
 

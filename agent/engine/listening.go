@@ -5,16 +5,21 @@ import (
 	"context"
 	"encoding/binary"
 	"encoding/hex"
+	"errors"
 	"fmt"
 	"io"
+	"io/fs"
 	"net/netip"
 	"os"
 	"slices"
 	"strconv"
 	"strings"
+
+	"kiosc/agent/helper"
 )
 
 const (
+	listeningMode = "listening"
 	// tcpListen is the state of a listening socket in the kernel's tables.
 	tcpListen = "0A"
 	// maxSockets bounds how many lines of a table are read. Listening sockets come first.
@@ -24,24 +29,53 @@ const (
 // dockerDNS is where Docker's own name server listens in each container.
 var dockerDNS = netip.AddrFrom4([4]byte{127, 0, 0, 11})
 
-// Listening returns where programs in a running Docker container of this cluster accept TCP connections. It is empty
-// also where that can't be found out, as for an agent that doesn't see the processes of its host.
+// ErrHidden means that the agent cannot see a Docker container's processes, as under ProtectProc= or in a container.
+var ErrHidden = errors.New("the Docker container's processes are hidden from the agent")
+
+func init() {
+	helper.Register(listeningMode, func(conn *helper.Conn, _ []string) error {
+		found, err := listeningIn("/proc/self")
+		if err != nil {
+			return err
+		}
+		return conn.Report(found)
+	})
+}
+
+// Listening returns where programs in a running Docker container of this cluster accept TCP connections. After
+// ErrHidden, use AskListening.
 func (e *Engine) Listening(ctx context.Context, dockerID string) ([]netip.AddrPort, error) {
 	info, err := e.inspect(ctx, dockerID)
 	if err != nil {
 		return nil, err
 	}
+	if !info.State.Running {
+		return nil, ErrNotRunning
+	}
 	process := "/proc/" + strconv.Itoa(info.State.Pid)
 	// In another PID namespace than Docker's, the number is some other process's.
 	cgroup, err := os.ReadFile(process + "/cgroup")
 	if err != nil || !strings.Contains(string(cgroup), info.ID) {
-		return nil, nil
+		return nil, errors.Join(ErrHidden, err)
 	}
-	var all []netip.AddrPort
+	return listeningIn(process)
+}
+
+// AskListening is like Listening, but starts a helper in the container's network namespace. The caller must limit
+// how often.
+func (e *Engine) AskListening(ctx context.Context, dockerID string) (found []netip.AddrPort, err error) {
+	err = e.askInNetwork(ctx, dockerID, listeningMode, &found)
+	return found, err
+}
+
+func listeningIn(process string) (all []netip.AddrPort, _ error) {
 	for _, table := range []string{"tcp", "tcp6"} {
 		file, err := os.Open(process + "/net/" + table)
+		if errors.Is(err, fs.ErrNotExist) && table == "tcp6" {
+			continue
+		}
 		if err != nil {
-			continue // the process has ended, or there is no IPv6
+			return nil, fmt.Errorf("reading the Docker container's listening ports: %w", err)
 		}
 		found, err := listening(file)
 		file.Close()

@@ -2,6 +2,7 @@ package engine_test
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"fmt"
 	"os"
@@ -191,7 +192,7 @@ func testOutOfMemory(t *testing.T) {
 	defer e.Remove(context.WithoutCancel(t.Context()), id)
 	require.NoError(t, e.Start(t.Context(), id))
 	o := awaitState(t, e, id, "exited")
-	require.Equal(t, &wire.OutOfMemory{Limit: 64 << 20}, o.OutOfMemory)
+	require.Equal(t, &wire.OutOfMemory{Limit: 64 << 20}, cmp.Or(o.OutOfMemory, o.LikelyOutOfMemory))
 	_, failed := startApp(t, e, "exit", "1")
 	require.Nil(t, awaitState(t, e, failed, "exited").OutOfMemory)
 }
@@ -383,6 +384,8 @@ func testInitReapsAndForwardsSignals(t *testing.T) {
 		eventually(t, "the count", func() bool { return printed(t, id) != "" })
 		require.Equal(t, c.output, printed(t, id))
 		require.NoError(t, e.Stop(t.Context(), id, c.grace))
-		require.Equal(t, c.exitCode, awaitState(t, e, id, "exited").ExitCode)
+		o := awaitState(t, e, id, "exited")
+		require.Equal(t, c.exitCode, o.ExitCode)
+		require.Nil(t, o.LikelyOutOfMemory, "Docker has sent the signal")
 	}
 }

@@ -52,6 +52,8 @@ var diagnoses = []struct {
 	pattern *regexp.Regexp
 	Diagnosis
 }{
+	{regexp.MustCompile(`^the app .*probably .*out of memory`),
+		Diagnosis{Cause: "Probably out of memory", Field: "memory_limit", Ran: true}},
 	{regexp.MustCompile(`^the app .*out of memory`),
 		Diagnosis{Cause: "Out of memory", Field: "memory_limit", Ran: true}},
 	{regexp.MustCompile(`files outside volumes`), Diagnosis{Cause: "Disk limit exceeded", Field: "layer_limit"}},

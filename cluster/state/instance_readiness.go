@@ -16,6 +16,8 @@ type ClosedPort struct {
 	Port int
 	// Listening are the addresses that the app listens on instead, if the agent can see them.
 	Listening []string `cbor:",omitempty"`
+	// Unknown means that the agent could not determine Listening. It needs Level7.
+	Unknown bool `cbor:",omitempty"`
 	// Overdue means that the port has been closed for longer than most apps need to start.
 	Overdue bool `cbor:",omitempty"`
 	// Open means that the port accepts connections, but the instance must respond and has not; see Tx.MustRespond.
@@ -33,7 +35,7 @@ func (p *ClosedPort) equal(other *ClosedPort) bool {
 		return p == other
 	}
 	return p.Port == other.Port && p.Overdue == other.Overdue && slices.Equal(p.Listening, other.Listening) &&
-		p.Open == other.Open && p.Status == other.Status && p.Failure == other.Failure
+		p.Open == other.Open && p.Status == other.Status && p.Failure == other.Failure && p.Unknown == other.Unknown
 }
 
 // Diagnosis returns a label for lists, and the cause with its remedy, which continues a sentence about the app.
@@ -71,6 +73,9 @@ func (p *ClosedPort) Diagnosis() (label, cause msg.Text) {
 	case len(hidden) > 0:
 		return label, msg.New("it listens only on %s. Configure it to listen on port %s of all interfaces (0.0.0.0).",
 			strings.Join(hidden, ", "), port)
+	case p.Unknown:
+		return label, msg.New("it does not accept connections on port %s. Check that it listens on this port of all "+
+			"interfaces (0.0.0.0).", port)
 	}
 	return label, msg.New("nothing is listening on port %s in the Docker container.", port)
 }

@@ -10,12 +10,16 @@ import (
 type OutOfMemory struct {
 	Limit int64  // of the Docker container; 0 for none, where the Docker host itself had no more
 	Peak  uint64 // the most that was measured; 0 where nothing was
+	// Likely means that the app got a SIGKILL of unknown origin. It needs Level7.
+	Likely bool `cbor:",omitempty"`
 }
 
 // text says what happened and what to do.
 func (o *OutOfMemory) text() msg.Text {
 	limit, peak := memoryText(float64(o.Limit)), memoryText(float64(o.Peak))
 	switch {
+	case o.Likely:
+		return o.likelyText(limit, peak)
 	case o.Limit > 0 && o.Peak > 0:
 		return msg.New("The app ran out of memory and was killed. Its limit is %s, and its last measured peak was %s. "+
 			"Raise the app's memory limit, or reduce its memory usage.", limit, peak)
@@ -29,6 +33,24 @@ func (o *OutOfMemory) text() msg.Text {
 	}
 	return "The app ran out of memory and was killed. It has no limit, but its Docker host had no free memory. Set a " +
 		"memory reservation for the app, or reduce its memory usage."
+}
+
+func (o *OutOfMemory) likelyText(limit, peak string) msg.Text {
+	var usage, remedy msg.Text = "", "Raise the app's memory limit, or reduce its memory usage."
+	switch {
+	case o.Limit > 0 && o.Peak > 0:
+		usage = msg.New("Its limit is %s, and its last measured peak was %s.", limit, peak)
+	case o.Limit > 0:
+		usage = msg.New("Its limit is %s.", limit)
+	case o.Peak > 0:
+		usage = msg.New("Its last measured peak was %s.", peak)
+	}
+	if o.Limit <= 0 {
+		remedy = "It has no limit, so its Docker host may have had no free memory. Set a memory reservation for the " +
+			"app, or reduce its memory usage."
+	}
+	return msg.New("The app was killed (exit code 137), probably because it ran out of memory. %s",
+		msg.Join(" ", usage, remedy))
 }
 
 // memoryText is for texts that are part of the state: all managers have to write the same, whatever their version has

@@ -8,6 +8,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"kiosc/cluster/msg"
 	"kiosc/cluster/state"
 )
 
@@ -100,4 +101,35 @@ func TestWhyAnActionFailed(t *testing.T) {
 	require.Empty(t, fail(), "managers of the version before know no reasons")
 	f.must(&state.FeatureLevelReached{Level: 3})
 	require.Equal(t, "There is no image x.", fail())
+}
+
+func TestOutOfMemory_CountsAsFailedFromLevel7(t *testing.T) {
+	for name, c := range map[string]struct {
+		level         state.FeatureLevel
+		memory        state.OutOfMemory
+		want          state.State
+		cause, reason string
+	}{
+		"level 6": {6, state.OutOfMemory{Limit: 32 << 20}, state.Exited, "Out of memory", "Its limit is 32 MiB."},
+		"certain": {7, state.OutOfMemory{Limit: 32 << 20}, state.Failed, "Out of memory", "Its limit is 32 MiB."},
+		"likely": {7, state.OutOfMemory{Limit: 32 << 20, Peak: 30 << 20, Likely: true}, state.Failed,
+			"Probably out of memory", "The app was killed (exit code 137), probably because it ran out of memory. " +
+				"Its limit is 32 MiB, and its last measured peak was 30 MiB. Raise"},
+		"likely without a limit": {7, state.OutOfMemory{Likely: true}, state.Failed, "Probably out of memory",
+			"out of memory. It has no limit, so its Docker host may"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			f := newFixture(t)
+			f.must(&state.FeatureLevelReached{Level: c.level})
+			f.made("c1", nil)
+			f.start("c1", "d1")
+			f.must(&state.ContainerReported{Container: "c1", Node: "n1", DockerID: "d1", State: state.Exited,
+				ExitCode: 137, OutOfMemory: &c.memory, StartedAt: t0, Time: t0.Add(time.Hour)})
+			one, _ := f.container("c1")
+			require.Equal(t, c.want, one.Status.State)
+			require.Contains(t, one.Status.Reason, c.reason)
+			require.Equal(t, c.cause,
+				state.Diagnose(msg.Stored(one.Status.Reason, one.Status.ReasonMsg), "").Cause.String())
+		})
+	}
 }

@@ -55,7 +55,8 @@ type ContainerReported struct {
 
 func (c *ContainerReported) needs() FeatureLevel {
 	switch {
-	case len(c.Warnings) > 0 || c.Closed != nil && c.Closed.Failure != "":
+	case len(c.Warnings) > 0 || c.Closed != nil && (c.Closed.Failure != "" || c.Closed.Unknown),
+		c.OutOfMemory != nil && c.OutOfMemory.Likely:
 		return Level7
 	case c.Suspension != Suspension{} || c.ImageVolumes != nil || c.Closed != nil:
 		return ReleaseA3110a68
@@ -160,11 +161,11 @@ func (c *ContainerReported) applyObserved(tx *Tx, in *Instance) error {
 	case next == "":
 		next, line.Level = Failed, Severe
 		reason = msg.New("The Docker container %s no longer exists on its Docker host.", short(in.DockerID))
-	case next == Exited && c.Time.Sub(c.StartedAt) < earlyExit:
+	case next == Exited && (c.early() || c.OutOfMemory != nil && tx.FeatureLevel() >= Level7):
 		next, line.Level = Failed, Severe
-		reason = c.ended(true)
+		reason = c.ended()
 	case next == Exited:
-		reason = c.ended(false)
+		reason = c.ended()
 	}
 	reason = tx.storedText(tx.worded(reason))
 	differed := in.Status.Differs()
@@ -191,12 +192,14 @@ func (c *ContainerReported) applyObserved(tx *Tx, in *Instance) error {
 	return in.save(tx)
 }
 
-// ended says how the process has ended; early is right after its start.
-func (c *ContainerReported) ended(early bool) msg.Text {
+func (c *ContainerReported) early() bool { return c.Time.Sub(c.StartedAt) < earlyExit }
+
+// ended says how the process has ended.
+func (c *ContainerReported) ended() msg.Text {
 	switch {
 	case c.OutOfMemory != nil:
 		return c.OutOfMemory.text()
-	case early:
+	case c.early():
 		return msg.New("The app terminated with exit code %d immediately after it started.", c.ExitCode)
 	}
 	return msg.New("The app terminated with exit code %d.", c.ExitCode)
@@ -211,7 +214,7 @@ func (in *Instance) tellFailure(tx *Tx, r *ContainerReported) error {
 	e := in.Event(eventID("failed", in.ID, r.DockerID, r.Time.Format(time.RFC3339Nano)), "container_failed",
 		tx.worded(msg.New("app {container} has failed. %s", msg.Stored(in.Status.Reason, in.Status.ReasonMsg))), r.Time)
 	e.Status = EventFailed
-	if r.State == Exited && in.Status.State == Failed {
+	if r.State == Exited && in.Status.State == Failed && r.early() {
 		e.Of = in.Status.DoneEvent
 	}
 	return tx.record(e)

@@ -55,6 +55,10 @@ const MaxLockFile = 8 << 20
 type InstallResult struct {
 	ExitCode                        int  `cbor:",omitempty"`
 	OutOfMemory, TimedOut, TooLarge bool `cbor:",omitempty"`
+	// LikelyOutOfMemory means a SIGKILL that Docker has neither sent nor attributed to memory. PeakMemory is in bytes,
+	// and accompanies it or OutOfMemory.
+	LikelyOutOfMemory bool   `cbor:",omitempty"`
+	PeakMemory        uint64 `cbor:",omitempty"`
 	// Failure is the content of environment.FailureFile, if the builder has written one.
 	Failure string `cbor:",omitempty"`
 }

@@ -228,6 +228,9 @@ type Observed struct {
 	Suspended *Suspension `cbor:",omitempty"`
 	// OutOfMemory says that the process has ended because of its memory; nil where it hasn't.
 	OutOfMemory *OutOfMemory `cbor:",omitempty"`
+	// LikelyOutOfMemory is set instead for a SIGKILL that Docker has neither sent nor attributed to memory. It is a
+	// separate field, because older managers would present it as certain.
+	LikelyOutOfMemory *OutOfMemory `cbor:",omitempty"`
 	// ImageDigest is what the image's registry has it by, such as sha256:0123…; empty for one that came from none.
 	ImageDigest string `cbor:",omitempty"`
 }
@@ -239,12 +242,27 @@ type ClosedPort struct {
 	Overdue   bool     `cbor:",omitempty"`
 	Open      bool     `cbor:",omitempty"`
 	Status    int      `cbor:",omitempty"`
+	Unknown   bool     `cbor:",omitempty"`
 }
 
 // OutOfMemory is what is known of a process that the kernel has ended for its memory, in bytes.
 type OutOfMemory struct {
 	Limit int64  // of the Docker container; 0 for none, where the Docker host itself had no more
 	Peak  uint64 // the most that was measured; 0 where nothing was
+}
+
+// Usage states the values that are known in a sentence, or is empty.
+func (o OutOfMemory) Usage() msg.Text {
+	limit, peak := msg.Bytes(o.Limit), msg.Bytes(o.Peak)
+	switch {
+	case o.Limit > 0 && o.Peak > 0:
+		return msg.New("Its limit is %s, and its last measured peak was %s.", limit, peak)
+	case o.Limit > 0:
+		return msg.New("Its limit is %s.", limit)
+	case o.Peak > 0:
+		return msg.New("Its last measured peak was %s.", peak)
+	}
+	return ""
 }
 
 // HeartbeatTLS begins an Observed.Heartbeat that is asked by HTTPS, and HeartbeatOnce, before it, one that is asked
@@ -452,6 +470,8 @@ type ProxyAnswer struct {
 	Refused bool
 	// Listening is where the app listens instead, such as 127.0.0.1:8080; empty where it doesn't or that isn't known.
 	Listening []string `cbor:",omitempty"`
+	// ListeningUnknown means that the agent could not determine Listening.
+	ListeningUnknown bool `cbor:",omitempty"`
 	// TLS says that the agent speaks TLS to the app. One that doesn't know how to leaves it out.
 	TLS bool `cbor:",omitempty"`
 }

@@ -148,6 +148,8 @@ func TestSystemdRunsTheServices(t *testing.T) {
 		return appsBy(s.run("kiosc", "node", "inspect", "host-1", "--json")) == "sockets"
 	})
 
+	s.diagnosesInTheSandbox(c)
+
 	// CAP_NET_BIND_SERVICE, CAP_NET_ADMIN
 	for service, capability := range map[string]uint{"kiosc-manager": 10, "kiosc-agent": 12} {
 		status := s.status(service)

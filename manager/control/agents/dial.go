@@ -177,7 +177,7 @@ func waitingError(err error) error { return fmt.Errorf("waiting for the Docker h
 func refused(answer *wire.ProxyAnswer, to wire.ProxyHeader) error {
 	switch {
 	case answer.Refused:
-		return refusal(to.Port, answer.Listening)
+		return refusal(to.Port, answer)
 	case answer.Error == "" && to.TLS && !answer.TLS:
 		return &answeredError{"its agent is too old to connect to apps with HTTPS; upgrade it"}
 	case answer.Error != "":

@@ -51,6 +51,9 @@ func TestDial(t *testing.T) {
 			err: "it listens on port 8080, not 80. Change the app port in the settings, or the port in the code."},
 		"listens to itself elsewhere": {answer: refused("[::1]:9000"), is: agents.ErrRefused,
 			err: "it listens only on [::1]:9000. Configure it to listen on port 80 of all interfaces (0.0.0.0)."},
+		"cannot be examined": {answer: wire.ProxyAnswer{Refused: true, Error: "refused", ListeningUnknown: true},
+			is: agents.ErrRefused, err: "it does not accept connections on port 80. Check that it listens on this " +
+				"port of all interfaces (0.0.0.0)."},
 		"has no such container": {answer: wire.ProxyAnswer{Error: "no such container"}, err: "no such container"},
 	} {
 		t.Run(name, func(t *testing.T) {

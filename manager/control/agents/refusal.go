@@ -5,6 +5,7 @@ import (
 
 	"kiosc/cluster/msg"
 	"kiosc/cluster/state"
+	"kiosc/cluster/wire"
 )
 
 // Refusal says that the Docker host answered and that visitors reach nothing at the container's port. It is an
@@ -13,6 +14,8 @@ type Refusal struct {
 	Port int
 	// Listening is where the app listens instead; empty where it doesn't, or where the Docker host can't tell.
 	Listening []netip.AddrPort
+	// Unknown means that the Docker host could not determine Listening.
+	Unknown bool
 }
 
 // Is has a Refusal count as ErrRefused.
@@ -23,7 +26,7 @@ func (r *Refusal) Error() string { return r.Text().String() }
 
 // Text is Error for translation.
 func (r *Refusal) Text() msg.Text {
-	port := state.ClosedPort{Port: r.Port}
+	port := state.ClosedPort{Port: r.Port, Unknown: r.Unknown}
 	for _, at := range r.Listening {
 		port.Listening = append(port.Listening, at.String())
 	}
@@ -32,9 +35,9 @@ func (r *Refusal) Text() msg.Text {
 }
 
 // refusal reads what an agent has said.
-func refusal(port int, listening []string) *Refusal {
-	r := &Refusal{Port: port}
-	for _, text := range listening {
+func refusal(port int, answer *wire.ProxyAnswer) *Refusal {
+	r := &Refusal{Port: port, Unknown: answer.ListeningUnknown}
+	for _, text := range answer.Listening {
 		if at, err := netip.ParseAddrPort(text); err == nil {
 			r.Listening = append(r.Listening, at)
 		}

@@ -81,6 +81,14 @@ func TestInventory_AgainstTheState(t *testing.T) {
 						"its last measured peak was 512 MiB.")
 			},
 		},
+		"probably out of memory": {
+			has: wire.Observed{Container: "c1", DockerID: "c1-1", State: "exited", ExitCode: 137, Placement: 1,
+				LikelyOutOfMemory: &wire.OutOfMemory{Limit: 1 << 30}},
+			then: func(f *fixture) {
+				require.Equal(f, state.Failed, f.read("c1").Status.State)
+				require.Contains(f, f.read("c1").Status.Reason, "probably because it ran out of memory. Its limit is 1")
+			},
+		},
 		"with another address": {
 			has: wire.Observed{Container: "c1", DockerID: "c1-1", State: "running", IP: "10.0.0.9", Placement: 1},
 			then: func(f *fixture) {

@@ -122,10 +122,13 @@ func (s *orderStream) command(r *wire.Report) *state.ContainerReported {
 	if o.OutOfMemory != nil && s.d.hasLevel(3) {
 		c.OutOfMemory = &state.OutOfMemory{Limit: o.OutOfMemory.Limit, Peak: o.OutOfMemory.Peak}
 	}
+	if m := o.LikelyOutOfMemory; m != nil && s.d.hasLevel(state.Level7) {
+		c.OutOfMemory = &state.OutOfMemory{Limit: m.Limit, Peak: m.Peak, Likely: true}
+	}
 	if o.Closed != nil && c.State == state.Running && s.d.hasLevel(state.ReleaseA3110a68) {
 		p := o.Closed
 		c.Closed = &state.ClosedPort{Port: p.Port, Listening: p.Listening, Overdue: p.Overdue, Open: p.Open,
-			Status: p.Status}
+			Status: p.Status, Unknown: p.Unknown && s.d.hasLevel(state.Level7)}
 	}
 	s.d.addFindings(c, o.Findings)
 	if o.Suspended != nil && s.d.hasLevel(state.ReleaseA3110a68) {

@@ -156,7 +156,7 @@ func (i *Installer) describe(r *request, s *Settings) (job transfer.Install, err
 // failureOf prefers a limit that was reached to the builder's explanation, which is then only a consequence.
 // It logs the detail of that explanation.
 func failureOf(r *request, job *transfer.Install, result transfer.InstallResult, s *Settings, log *liveLog) error {
-	if !r.builds || result.TimedOut || result.TooLarge || result.OutOfMemory {
+	if !r.builds || result.TimedOut || result.TooLarge || result.OutOfMemory || result.LikelyOutOfMemory {
 		return msg.Error(explain(job, result), errCommand)
 	}
 	failure, ok := environment.ReadFailure(result.Failure, s.mask())
@@ -182,8 +182,13 @@ func explain(job *transfer.Install, r transfer.InstallResult) msg.Text {
 	case r.TooLarge:
 		return msg.New("The installation of the dependencies exceeded its disk limit of %s. Remove packages, or check "+
 			"the app's writable layer size limit.", msg.Bytes(job.MaxDisk))
-	case r.OutOfMemory:
-		return "The installation of the dependencies ran out of memory. Raise the app's memory limit."
+	case r.OutOfMemory || r.LikelyOutOfMemory:
+		var text msg.Text = "The installation of the dependencies ran out of memory. Raise the app's memory limit."
+		if r.LikelyOutOfMemory {
+			text = "The installation of the dependencies was killed (exit code 137), probably because it ran out of " +
+				"memory. Raise the app's memory limit."
+		}
+		return msg.Join(" ", text, wire.OutOfMemory{Limit: job.Limits.LimitMemory, Peak: r.PeakMemory}.Usage())
 	}
 	return msg.New("The dependencies could not be installed: the install command exited with code %d. Check its "+
 		"output in the log, correct the lock file, and deploy again.", r.ExitCode)

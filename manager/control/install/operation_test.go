@@ -168,3 +168,12 @@ func TestOperation_ResumesUnderANewLeader(t *testing.T) {
 	require.Len(t, f.stored(), 1)
 	require.Equal(t, []state.EventStatus{state.EventOK}, f.events())
 }
+
+func TestOperation_NamesMemoryAsLikelyCause(t *testing.T) {
+	f := newFixture(t)
+	finish := f.hold()
+	f.create("p1", "a", "one", func(s *spec.Spec) { s.LimitMemory = 64 << 20 })
+	_, result := f.begin(t.Context(), f.pending("a")[0])
+	finish <- transfer.InstallResult{ExitCode: 137, LikelyOutOfMemory: true, PeakMemory: 60 << 20}
+	require.Regexp(t, "probably because it ran out of memory.*limit is 64.*peak was 60", (<-result).Error())
+}

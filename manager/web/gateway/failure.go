@@ -1,7 +1,9 @@
 package gateway
 
 import (
+	"context"
 	"errors"
+	"time"
 
 	"kiosc/cluster/msg"
 	"kiosc/cluster/state"
@@ -10,10 +12,13 @@ import (
 	"kiosc/proxy"
 )
 
+const redialTimeout = 5 * time.Second
+
 // causes say to the people who run an app why it gives no answer.
 var causes = map[proxy.FailureKind]msg.Text{
-	proxy.NoAnswer: "It accepted the connection but did not send a valid HTTP/1.1 response. If it uses HTTPS, or " +
-		"only HTTP/2 as gRPC servers do, change the app's protocol.",
+	proxy.NoAnswer: "It accepted the connection but did not send a valid HTTP/1.1 response. Check its log for a " +
+		"crash. If every request fails and it uses HTTPS, or only HTTP/2 as gRPC servers do, change the app's " +
+		"protocol.",
 	proxy.Unready:     "It reports that it is not ready.",
 	proxy.Unconnected: "Its Docker host could not connect to it.",
 	proxy.Unreachable: "Its Docker host is unreachable.",
@@ -37,7 +42,23 @@ func (g *Gateway) Explain(t proxy.Target, f proxy.Failure) msg.Text {
 		}
 		return text
 	}
+	if f.Kind == proxy.NoAnswer && !g.stillAccepts(t) {
+		return "It stopped while handling the request, for example because it crashed or ran out of memory. Check " +
+			"its status and its log."
+	}
 	return causes[f.Kind]
+}
+
+// stillAccepts tells a wrong protocol from an exit, whose report arrives only after the error page was sent.
+func (g *Gateway) stillAccepts(t proxy.Target) bool {
+	ctx, cancel := context.WithTimeout(context.Background(), redialTimeout)
+	defer cancel()
+	t.TLS, t.H2C = false, false
+	conn, err := g.Dialer.Dial(ctx, t)
+	if err == nil {
+		conn.Close()
+	}
+	return err == nil
 }
 
 // Remedy leads the visitors of an app whose volumes are on an unreachable host to the lobby, which lists them with
@@ -69,7 +90,8 @@ func (g *Gateway) Failed(t proxy.Target, f proxy.Failure) {
 		cause = nil
 		var refusal *agents.Refusal
 		// Earlier levels cannot store the cause of a refusal.
-		if errors.As(f.Cause, &refusal) && len(refusal.Listening) > 0 && g.hasReached(state.Level3) {
+		if errors.As(f.Cause, &refusal) && (len(refusal.Listening) > 0 || refusal.Unknown) &&
+			g.hasReached(state.Level3) {
 			cause = refusal
 		}
 	}

@@ -27,6 +27,7 @@ type Gateway struct {
 	Services *service.Services
 	Store    *state.Store
 	Visits   *visits.Tracker
+	Dialer   proxy.Dialer
 
 	storesAddresses atomic.Bool
 }

@@ -2,7 +2,8 @@
 // chunked=1 doesn't tell the number beforehand; POST / takes bytes and answers with their number. GET /fetch?url=U
 // answers with the status and the body that U answers it with, and X-Fetch-* headers go to U without that prefix. What
 // its arguments lead to is fetched at the start, and written to the log. With PROTOCOL=h2c it speaks nothing but HTTP/2
-// without TLS. GET /program responds with the path of the binary, which identifies the image.
+// without TLS. GET /program responds with the path of the binary, which identifies the image. POST /die exits
+// with code 137 before it responds.
 package main
 
 import (
@@ -21,6 +22,7 @@ func main() {
 	http.HandleFunc("POST /{$}", take)
 	http.HandleFunc("GET /fetch", fetch)
 	http.HandleFunc("GET /program", func(w http.ResponseWriter, _ *http.Request) { fmt.Fprint(w, os.Args[0]) })
+	http.HandleFunc("POST /die", func(http.ResponseWriter, *http.Request) { os.Exit(137) })
 	for _, url := range os.Args[1:] {
 		status, body := ask(url, http.Header{})
 		fmt.Printf("%s: %d %s\n", url, status, body)
