@@ -34,8 +34,8 @@ func (e *Engine) Warn(topic string, text msg.Text) {
 	w.byTopic[topic] = text
 }
 
-// setupTopics are about missing features of the host. All other topics are about its firewall.
-var setupTopics = []string{"disk", "limits", "restic", "sizes"}
+// firewallTopics are about the host's firewall. All other topics are about missing features of the host.
+var firewallTopics = []string{"blocked-ports", "docker-rules", "egress-network", "isolation", "resolver", "restored"}
 
 // Warnings returns the texts of ClassifiedWarnings.
 func (e *Engine) Warnings() []msg.Text { return e.ClassifiedWarnings().Texts }
@@ -47,9 +47,9 @@ func (e *Engine) ClassifiedWarnings() (list wire.Warnings) {
 	defer w.mu.Unlock()
 	topics := slices.Sorted(maps.Keys(w.byTopic))
 	for _, topic := range topics[:min(len(topics), wire.MaxWarnings)] {
-		class := wire.TopicFirewall
-		if slices.Contains(setupTopics, topic) {
-			class = wire.TopicSetup
+		class := wire.TopicSetup
+		if slices.Contains(firewallTopics, topic) {
+			class = wire.TopicFirewall
 		}
 		list.Add(class, msg.Truncate(w.byTopic[topic], wire.MaxWarning))
 	}
