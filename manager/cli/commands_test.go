@@ -100,7 +100,8 @@ var others = []string{"login", "logout", "whoami", "logs",
 	"agent", "completion", "config", "demo", "dev", "help", "manager", "restore", "static", "version",
 	"cluster recover", "volume", "image", "store", "deploy", "operation",
 	"project", "member", "file", "template", "link", "registry", "app", "sync run", "sync set", "docker prune",
-	"backup verify", "import", "debug", "notice ls", "notice read", "health", "user retire"}
+	"backup verify", "import", "debug", "notice ls", "notice read", "health", "user retire",
+	"setup"}
 
 // TestAdministration_LeavesItsEvents gives each command of administrators as a superuser and as nobody special.
 func TestAdministration_LeavesItsEvents(t *testing.T) {

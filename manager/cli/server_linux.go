@@ -19,5 +19,6 @@ var stuck = []error{wire.ErrRemoved, state.ErrNewer, consensus.ErrLost, pki.ErrI
 
 // serverCommands run a node or read its data. server_other.go has their counterparts for other platforms.
 func serverCommands() []*cobra.Command {
-	return []*cobra.Command{newManager(), newAgent(), newDev(), newConfig(), newHealth(), newBackup(), newRestore()}
+	return []*cobra.Command{newSetup(), newManager(), newAgent(), newDev(), newConfig(), newHealth(), newBackup(),
+		newRestore()}
 }

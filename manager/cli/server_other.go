@@ -15,6 +15,7 @@ var stuck []error
 
 func serverCommands() []*cobra.Command {
 	return []*cobra.Command{
+		needsLinux("setup", "Set up a site on this machine, or join one"),
 		needsLinux("manager", "Run a manager"),
 		needsLinux("agent", "Run an agent on a Docker host"),
 		needsLinux("dev", "Run a single-node site on the local Docker Engine"),

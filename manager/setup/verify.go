@@ -1,0 +1,167 @@
+//go:build linux
+
+package setup
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"slices"
+	"strings"
+
+	"kiosc/cluster/egress"
+	"kiosc/cluster/pki"
+	"kiosc/manager/client"
+)
+
+// verify checks that a site with a running manager works.
+func (p *Plan) verify(ctx context.Context, log io.Writer, admin *client.Client) error {
+	for _, check := range []struct {
+		needed         bool
+		doing, problem string
+		run            func(context.Context) error
+	}{
+		{true, "Checking the nodes.", "a node is not ready", func(ctx context.Context) error {
+			return p.checkNodes(ctx, admin)
+		}},
+		{true, "Checking the web server.", "the site does not respond as configured", p.probeWeb},
+		{p.progress.NewSite, "Verifying the content store.", "the content store is not usable", verifyStore(admin)},
+		{p.progress.Backup, "Taking a backup.", "the backup failed", takeBackup(admin)},
+	} {
+		if !check.needed {
+			continue
+		}
+		fmt.Fprintln(log, check.doing)
+		if err := await(ctx, check.problem, check.run); err != nil {
+			return err
+		}
+	}
+	// Warnings include the settings that differ between managers.
+	status, err := admin.ClusterStatus(ctx)
+	if err != nil {
+		return fmt.Errorf("reading the cluster's status: %w", err)
+	}
+	for _, n := range p.nodes() {
+		for _, warning := range n.in(status).Warnings {
+			p.note("Warning from the %s: %s", n.role, warning)
+		}
+	}
+	if p.progress.NewSite {
+		p.note("To change the policies, use \"kiosc quota set site\", \"kiosc settings network --egress\" and " +
+			"\"kiosc image-allow-list set\"; pushed images need its --allow-pushed. Owners can choose their " +
+			"project's egress policy.")
+	}
+	return nil
+}
+
+// in finds the node by its identity, because its name may have changed.
+func (n *node) in(status client.ClusterStatus) client.NodeStatus {
+	identity, err := pki.LoadIdentity(n.identityDir())
+	if i := slices.IndexFunc(status.Nodes, func(s client.NodeStatus) bool {
+		return err == nil && s.ID == identity.NodeID
+	}); i >= 0 {
+		return status.Nodes[i]
+	}
+	return client.NodeStatus{Health: "not in this manager's cluster"}
+}
+
+func (p *Plan) checkNodes(ctx context.Context, admin *client.Client) error {
+	status, err := admin.ClusterStatus(ctx)
+	if err != nil {
+		return err
+	}
+	for _, n := range p.nodes() {
+		s := n.in(status)
+		switch {
+		case s.Health != "ready":
+			return fmt.Errorf("the %s is %s. %s", n.role, s.Health, strings.Join(s.Warnings, " "))
+		case n.New && n == p.manager && !s.Voter:
+			return errors.New("the manager has not caught up with the leader")
+		case n.New && n == p.agent && !s.EgressVerified:
+			network, err := admin.SiteNetwork(ctx)
+			if err != nil {
+				return err
+			}
+			if network.Egress != egress.Open {
+				return fmt.Errorf("this host cannot enforce the egress policy, so apps would not start. See \"kiosc "+
+					"node inspect %s\", or use --egress open. %s", s.Name, strings.Join(s.Warnings, " "))
+			}
+		}
+	}
+	return nil
+}
+
+// verifyStore returns a check that starts a verification, and then follows it.
+func verifyStore(admin *client.Client) func(context.Context) error {
+	var id string
+	return func(ctx context.Context) error {
+		if id == "" {
+			status, err := admin.Store(ctx)
+			if err == nil && !status.Available {
+				err = errors.New(strings.Join(status.Problems, " "))
+			}
+			if err != nil {
+				return err
+			}
+			job, err := admin.VerifyStore(ctx, client.StoreVerifyInput{})
+			if err != nil {
+				return err
+			}
+			id = job.ID
+		}
+		switch job, err := admin.StoreJob(ctx, id); {
+		case err != nil:
+			return err
+		case job.Finished == nil:
+			return errors.New("the verification is still running")
+		case job.Error != "" || job.ProblemCount > 0:
+			return final{errors.New(strings.Join(append(job.Problems, job.Error), " "))}
+		}
+		return nil
+	}
+}
+
+// takeBackup returns a check that runs the backup task, and then follows it.
+func takeBackup(admin *client.Client) func(context.Context) error {
+	started := false
+	return func(ctx context.Context) error {
+		if !started {
+			if _, err := admin.RunTask(ctx, "backup"); client.IsTemporary(err) {
+				return err
+			} else if err != nil {
+				return final{err}
+			}
+			started = true
+		}
+		tasks, err := admin.Tasks(ctx)
+		if err != nil {
+			return err
+		}
+		for _, task := range tasks {
+			if task.Name == "backup" && task.RunningSince == nil && task.Last != nil {
+				if task.Last.Error != "" {
+					return final{errors.New(task.Last.Error)}
+				}
+				return nil
+			}
+		}
+		return errors.New("it is still running")
+	}
+}
+
+// Result says what a successful Apply has verified.
+func (p *Plan) Result() string {
+	if p.manager == nil {
+		return "This Docker host is ready. To check the site, run \"kiosc doctor\" on a manager."
+	}
+	cfg := p.manager.after.Manager
+	where := "on " + cfg.Listen
+	if site := cfg.Web.Site; site != nil && len(cfg.Web.TrustedProxies) > 0 {
+		where += ", to which your reverse proxy must forward " + site.String() + " and the apps' origin"
+	} else if site != nil {
+		where = "at " + site.String()
+	}
+	return fmt.Sprintf("Kiosc is running %s. It listens on %s.\nTo check the site, run: kiosc doctor", where,
+		strings.Join(webAddresses(p.manager.after), " and "))
+}
