@@ -297,7 +297,7 @@ func TestDefaultListen(t *testing.T) {
 func TestDefaults_KeepTheBuiltInTemplatesUsable(t *testing.T) {
 	policy, err := egress.Parse(Defaults().Egress)
 	require.NoError(t, err)
-	require.Empty(t, new(install.Settings).CannotBuild(environment.Python, policy))
+	require.Empty(t, (&install.Settings{Conda: "auto"}).CannotBuild(environment.Python, policy))
 	images := []string{spec.DemoImage, environment.BaseRepository + ":" + environment.BaseTag}
 	for _, b := range apps.BuiltIns() {
 		if b.Spec.Image() != spec.StaticImage {
