@@ -44,8 +44,8 @@ type managerConn struct {
 	writing sync.Mutex
 }
 
-// session has one session with the manager at address, from the dialling to its end.
-func (a *Agent) session(ctx context.Context, address string) error {
+// session has one session with the manager at address, from the dialling to its end. It calls admitted after the hello.
+func (a *Agent) session(ctx context.Context, address string, admitted func()) error {
 	session, err := a.connect(ctx, address)
 	if err != nil {
 		return err
@@ -69,6 +69,7 @@ func (a *Agent) session(ctx context.Context, address string) error {
 		return err
 	}
 	a.conns.up(id, l)
+	admitted()
 	a.logger.Info("connected to a manager", "manager", address)
 	ctx, cancel := context.WithCancel(ctx)
 	var running sync.WaitGroup

@@ -18,6 +18,9 @@ import (
 // lookAgain is how often the managers to connect with are looked at without being woken.
 const lookAgain = time.Second
 
+// outagePatience is how long a manager may be unreachable before the log warns.
+const outagePatience = time.Minute
+
 var (
 	errExpired = errors.New("this agent's certificate has expired")
 	errEarly   = errors.New("this agent's certificate is not valid yet: this machine's clock is behind, or a " +
@@ -131,15 +134,22 @@ func (l *managerConns) addresses() []string {
 
 // keep has a session with the manager at an address, again and again.
 func (l *managerConns) keep(ctx context.Context, address string) {
-	policy, said := retries, ""
+	var failed outage
 	for failures := 1; ctx.Err() == nil; failures++ {
-		began := time.Now()
-		err := l.agent.session(ctx, address)
+		if l.redundant(address) {
+			failed, failures = outage{}, 0
+			_ = backoff.Sleep(ctx, lookAgain)
+			continue
+		}
+		began, admitted := time.Now(), false
+		err := l.agent.session(ctx, address, func() { admitted = true })
 		if ctx.Err() != nil {
 			return
 		}
 		if time.Since(began) >= goodSession {
-			policy, failures = retries, 1
+			if failures = 1; admitted { // and not just a dial that timed out
+				failed = outage{}
+			}
 		}
 		own, now := l.agent.cfg.Credentials.Identity(), time.Now()
 		switch { // managers don't say why they end such a connection
@@ -148,7 +158,8 @@ func (l *managerConns) keep(ctx context.Context, address string) {
 		case !own.Valid(now):
 			err = errExpired
 		}
-		if errors.Is(err, errEarly) || errors.Is(err, errExpired) || errors.Is(err, pki.ErrReplaced) {
+		certificate := errors.Is(err, errEarly) || errors.Is(err, errExpired) || errors.Is(err, pki.ErrReplaced)
+		if certificate {
 			err = l.agent.rejoin(ctx, err)
 		}
 		var refused *refusal
@@ -159,20 +170,53 @@ func (l *managerConns) keep(ctx context.Context, address string) {
 			}
 			return
 		}
-		switch {
-		case errors.Is(err, errTwice):
-			policy.First = policy.Max
-		case refused != nil && said == refused.reason:
-		case err.Error() == said:
-		default:
-			level := slog.LevelWarn
-			if said = err.Error(); refused != nil {
-				said, level = refused.reason, slog.LevelError
+		if !errors.Is(err, errTwice) {
+			if level, news := failed.note(err, certificate, time.Now()); news {
+				l.agent.logger.Log(ctx, level, "cannot connect to a manager; retrying", "manager", address, "error",
+					err)
 			}
-			l.agent.logger.Log(ctx, level, "cannot connect to a manager; retrying", "manager", address, "error", err)
 		}
-		_ = backoff.Sleep(ctx, backoff.Jitter(policy.Delay(failures)))
+		_ = backoff.Sleep(ctx, backoff.Jitter(retries.Delay(failures)))
 	}
+}
+
+// outage is a series of failures to stay connected at one address.
+type outage struct {
+	since time.Time
+	text  string // of the last logged failure
+	level slog.Level
+}
+
+// note returns the log level of a failure, and whether it differs from the last one. A manager that restarts is no
+// reason to warn, so only refusals and certificate problems do so immediately.
+func (o *outage) note(err error, certificate bool, now time.Time) (level slog.Level, news bool) {
+	if o.since.IsZero() {
+		o.since = now
+	}
+	text := err.Error()
+	if refused, ok := errors.AsType[*refusal](err); ok {
+		text, level = refused.reason, slog.LevelError
+	} else if certificate || now.Sub(o.since) >= outagePatience {
+		level = slog.LevelWarn
+	}
+	news = text != o.text || level != o.level
+	o.text, o.level = text, level
+	return level, news
+}
+
+// redundant reports whether an address leads to a manager that has a session by another address.
+func (l *managerConns) redundant(address string) bool {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	id := l.ids[address]
+	for _, m := range l.known {
+		if m.Address == address {
+			if id = m.ID; l.claims[id] == nil {
+				return false
+			}
+		}
+	}
+	return l.claims[id] != nil
 }
 
 // claim makes one the session with a manager, unless there is another.

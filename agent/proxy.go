@@ -13,6 +13,7 @@ import (
 	"kiosc/agent/engine"
 	"kiosc/agent/suspend"
 	"kiosc/cluster/handoff"
+	"kiosc/cluster/journal"
 	"kiosc/cluster/netio"
 	"kiosc/cluster/wire"
 )
@@ -48,7 +49,8 @@ func (a *Agent) reach(parent context.Context, to wire.ProxyHeader) (ctx context.
 		return ctx, cancel, nil, &wire.ProxyAnswer{Error: err.Error(), Refused: true}
 	}
 	if err != nil {
-		a.logger.Warn("cannot resume a suspended app", "container", to.Container, "request", to.Request, "error", err)
+		a.logger.Warn("cannot resume a suspended app", "container", to.Container, "request",
+			journal.Detail(to.Request), "error", err)
 		return ctx, cancel, nil, &wire.ProxyAnswer{Error: "resuming the suspended app: " + err.Error()}
 	}
 	if conn, answer = a.dialContainer(ctx, to); conn == nil {
@@ -57,7 +59,7 @@ func (a *Agent) reach(parent context.Context, to wire.ProxyHeader) (ctx context.
 			level = slog.LevelDebug
 		}
 		a.logger.Log(ctx, level, "cannot connect a user to an app", "container", to.Container, "request",
-			to.Request, "error", answer.Error)
+			journal.Detail(to.Request), "error", journal.Detail(answer.Error))
 	}
 	return ctx, cancel, conn, answer
 }

@@ -98,7 +98,7 @@ func (m *Manager) runRest(rest *parts, front *proxy.Server) {
 	for _, part := range []func(context.Context) error{
 		m.cluster.Serve, m.disk.Run, m.content.Run, m.peers.Run, m.nodes.Run, m.nodes.Removed,
 		m.nodes.Report, m.nodes.Yield, m.rotator.Run, m.hub.Keep, m.catchUp, m.followSettings, m.node.Failed,
-		m.operations.Run, m.snapshots.WatchRestic} {
+		m.operations.Run, m.snapshots.WatchRestic, m.backups.Probe} {
 		rest.run(part)
 	}
 	rest.run(func(ctx context.Context) error { m.node.Lead(ctx, m.lead); return nil })

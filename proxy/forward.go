@@ -113,6 +113,11 @@ func (s *Server) takePlace(ctx context.Context, refusal error) bool {
 	return err == nil
 }
 
+// logDetail is a value that does not keep the node's log from collapsing repeated messages; see journal.Detail.
+type logDetail string
+
+func (logDetail) LogDetail() {}
+
 // reach authorises, counts the exchange in and connects. Its caller counts it
 // out again where there was no refusal. waiting is as in Failure.
 func (s *Server) reach(c *client, req *request, at location, who Credentials,
@@ -136,8 +141,8 @@ func (s *Server) reach(c *client, req *request, at location, who Credentials,
 	if err != nil {
 		s.loads.leave(target.Instance)
 		if !errors.Is(err, ErrRefused) {
-			s.log.Warn("app is unreachable", "container", at.id, "node", target.Node, "request", req.id, "error",
-				err)
+			s.log.Warn("app is unreachable", "container", at.id, "node", logDetail(target.Node), "request",
+				logDetail(req.id.String()), "error", err)
 		}
 		s.failed(c, target, authorization{who, at.id}, err, waiting)
 		return target, nil, s.unreachable(req, target, http.StatusBadGateway, Failure{kindOf(err), err, waiting})

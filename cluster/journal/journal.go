@@ -1,6 +1,6 @@
 // Package journal makes a node's log one that people can read: what is said again and again is gathered.
 //
-// It owns how often a message is written. It changes no message, and knows no part of Kiosc.
+// It owns how often a message is written, and with which priority. It changes no text, and knows no part of Kiosc.
 //
 // What must always hold: the first of equal messages is written at once, the number of all others is written later, and
 // memory stays bounded however much is logged.
@@ -25,13 +25,19 @@ const (
 )
 
 // Handler hands the first of equal messages on at once, and then one each minute that has the number of those since.
-// Two messages are equal if their level, their text and their attributes are; errors, numbers and times don't count.
-// Debug messages are never gathered.
+// Two messages are equal if their level, their text and their attributes are; errors, numbers, times and Details
+// don't count. Debug messages are never gathered.
 type Handler struct {
 	next     slog.Handler
 	prefix   string // of what makes messages equal: the attributes and groups that all of this handler's have
 	gathered *gathered
 }
+
+// Detail is an attribute value that may differ between equal messages, such as a request ID.
+type Detail string
+
+// LogDetail marks the type. Packages that must not import this one can declare their own.
+func (Detail) LogDetail() {}
 
 // gathered is what a Handler and those made from it share.
 type gathered struct {
@@ -154,7 +160,8 @@ func identify(kind *strings.Builder, a slog.Attr) {
 	case slog.KindInt64, slog.KindUint64, slog.KindFloat64, slog.KindDuration, slog.KindTime:
 		return
 	case slog.KindAny:
-		if _, is := v.Any().(error); is {
+		switch v.Any().(type) {
+		case error, interface{ LogDetail() }:
 			return
 		}
 	}

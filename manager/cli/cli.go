@@ -45,7 +45,7 @@ func run(args, environment []string, stdin io.Reader, stdout, stderr io.Writer) 
 	root := newRoot(args...)
 	root.SetArgs(args)
 	root.SetIn(stdin)
-	stdout, stderr = textWriter{stdout}, textWriter{stderr}
+	stdout, stderr = textWriter{stdout}, textWriter{withPriorities(stderr, environment)}
 	root.SetOut(stdout)
 	root.SetErr(stderr)
 	rejectUnknownCommands(root)

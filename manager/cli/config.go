@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"slices"
 
 	"github.com/spf13/cobra"
 
@@ -15,8 +16,9 @@ import (
 func newConfig() *cobra.Command {
 	check := newConfigCheck("check", "a manager", settings.Manager)
 	check.Long = "Reads the settings from flags, the environment and referenced files, as the node would, and " +
-		"reports all errors. It starts and changes nothing. Run it as the node's user, so that file permissions are " +
-		"checked too."
+		"reports all errors. If root runs it with --env-file and the systemd unit is installed, it also checks " +
+		"access to files and directories as the service's user, inside the unit's sandbox. Otherwise, run it as the " +
+		"node's user. It does not affect a running node."
 	check.Example = "  kiosc config check --env-file /etc/kiosc/manager.env\n  kiosc config check agent --label " +
 		"gpu=true"
 	check.AddCommand(newConfigCheck("manager", "a manager", settings.Manager),
@@ -29,9 +31,14 @@ func newConfig() *cobra.Command {
 func newConfigCheck(use, whose string, of settings.Program) *cobra.Command {
 	v := settings.New(of)
 	var file string
+	var probe bool
+	unit := map[settings.Program]string{settings.Manager: "kiosc-manager", settings.Agent: "kiosc-agent"}[of]
 	cmd := &cobra.Command{
 		Use: use, Short: "Check the settings of " + whose, Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
+			if probe {
+				return serveProbe(cmd.InOrStdin(), cmd.OutOrStdout())
+			}
 			environment := environ(cmd)
 			var parsed settings.EnvironmentFile
 			if file != "" {
@@ -43,9 +50,16 @@ func newConfigCheck(use, whose string, of settings.Program) *cobra.Command {
 				environment = parsed.Variables
 			}
 			err := readSettings(cmd, v, environment)
-			if len(parsed.Mistakes) > 0 {
+			var denied settings.Mistakes
+			if file != "" {
+				var note string
+				if denied, note = checkAccess(cmd.Context(), unit, v.Paths()); note != "" {
+					v.Notices = append(v.Notices, note)
+				}
+			}
+			if len(parsed.Mistakes)+len(denied) > 0 {
 				others, _ := errors.AsType[settings.Mistakes](err)
-				err = append(parsed.Mistakes, others...)
+				err = slices.Concat(parsed.Mistakes, others, denied)
 			}
 			for _, notice := range append(parsed.Notices, v.Notices...) {
 				fmt.Fprintln(cmd.ErrOrStderr(), notice)
@@ -59,5 +73,7 @@ func newConfigCheck(use, whose string, of settings.Program) *cobra.Command {
 	v.Use(cmd.Flags())
 	cmd.Flags().StringVar(&file, "env-file", "", "read variables from this systemd environment file instead of the "+
 		"environment")
+	cmd.Flags().BoolVar(&probe, "probe", false, "check the paths on standard input, inside the unit's sandbox")
+	cmd.Flags().Lookup("probe").Hidden = true
 	return cmd
 }

@@ -10,6 +10,8 @@ import (
 	"os"
 	"path/filepath"
 	"runtime"
+	"syscall"
+	"time"
 
 	"github.com/spf13/cobra"
 
@@ -25,6 +27,9 @@ type connection struct {
 	asJSON bool
 	// ignoreLogin is set by commands about this machine. savedToken reports that Token is that of "kiosc login".
 	ignoreLogin, savedToken bool
+	// noWait is set by commands that must not wait for a starting manager.
+	noWait bool
+	dir    string // the data directory with the admin socket; empty for a remote site
 	// response is the latest JSON response. --json prints it, so that the fields of a newer manager are preserved.
 	response json.RawMessage
 	warn     func(text string)
@@ -40,7 +45,11 @@ func (c *connection) add(cmd *cobra.Command, variables ...string) {
 		if err := read(cmd, args); err != nil {
 			return err
 		}
-		return c.connect(cmd)
+		err := c.connect(cmd)
+		if err == nil && c.dir == installed && !c.noWait {
+			awaitManager(cmd.Context(), c.dir, socketWait)
+		}
+		return err
 	}
 }
 
@@ -55,12 +64,15 @@ func (c *connection) connect(cmd *cobra.Command) (err error) {
 		return wrongUsage("no site is selected. Run \"kiosc login URL\", or set KIOSC_ADDR and KIOSC_TOKEN. " +
 			"The admin socket (--data-dir) needs Linux")
 	}
+	if c.Addr == "" {
+		c.dir = c.dataDir()
+	}
 	c.warn = func(text string) { printWarning(cmd, text) }
 	c.Client, err = client.New(client.Config{
 		URL:        c.Addr,
 		Token:      c.Token,
 		RootCAs:    c.CAs,
-		Socket:     filepath.Join(c.dataDir(), adminSocket),
+		Socket:     filepath.Join(c.dir, adminSocket),
 		OnResponse: func(body []byte) { c.response = body },
 		WrapError:  c.explain,
 		OnWarning:  c.warn,
@@ -75,6 +87,10 @@ const (
 	adminSocket = "admin.sock"
 	// installed is where a manager that runs as a service has its data, local where "kiosc dev" has them.
 	installed, local = "/var/lib/kiosc", "data"
+	// socketWait is how long a command waits for the installed manager to start.
+	socketWait = 5 * time.Second
+	// systemdDir exists if systemd runs this machine. It holds units that last until the next boot.
+	systemdDir = "/run/systemd/system"
 )
 
 // dataDir is the one that was given, or that of the manager on this machine.
@@ -82,11 +98,57 @@ func (c *connection) dataDir() string {
 	if c.DataDir != "" {
 		return c.DataDir
 	}
-	// A directory that this user may not look into is there, too.
-	if _, err := os.Stat(filepath.Join(installed, adminSocket)); errors.Is(err, os.ErrNotExist) {
+	return defaultDataDir(installed, local)
+}
+
+// defaultDataDir prefers a manager that runs, and then the installed one, which may be starting.
+func defaultDataDir(installed, local string) string {
+	if _, err := os.Stat(installed); errors.Is(err, os.ErrNotExist) ||
+		dialAdmin(installed) != nil && dialAdmin(local) == nil {
 		return local
 	}
 	return installed
+}
+
+func dialAdmin(dir string) error {
+	conn, err := net.DialTimeout("unix", filepath.Join(dir, adminSocket), time.Second)
+	if err != nil {
+		return err
+	}
+	return conn.Close()
+}
+
+// awaitManager waits for the admin socket of a manager that may be starting. The first request reports any error.
+func awaitManager(ctx context.Context, dir string, limit time.Duration) {
+	if _, err := os.Stat(dir); err != nil {
+		return
+	}
+	ctx, cancel := context.WithTimeout(ctx, limit)
+	defer cancel()
+	for err := dialAdmin(dir); errors.Is(err, os.ErrNotExist) || errors.Is(err, syscall.ECONNREFUSED); {
+		select {
+		case <-time.After(100 * time.Millisecond):
+			err = dialAdmin(dir)
+		case <-ctx.Done():
+			return
+		}
+	}
+}
+
+func hasSystemd() bool {
+	_, err := os.Stat(systemdDir)
+	return err == nil
+}
+
+// unreachableAdvice says what to do if the admin socket cannot be reached.
+func (c *connection) unreachableAdvice(err error) string {
+	switch {
+	case errors.Is(err, os.ErrPermission):
+		return "Run the command as root or as the manager's user."
+	case c.dir == installed && hasSystemd():
+		return "Check that it is running: systemctl status kiosc-manager; journalctl -u kiosc-manager"
+	}
+	return "Check that it is running and that --data-dir is correct."
 }
 
 // explain adds advice for users of the CLI to a client's error.
@@ -110,9 +172,8 @@ func (c *connection) explain(ctx context.Context, err error) error {
 				errors.Unwrap(e.Err))}
 		}
 		if c.Addr == "" {
-			return reworded{e, fmt.Sprintf("cannot connect to a manager in the data directory %s (%s). Check that it "+
-				"is running and that --data-dir is correct.\n  To use a remote site, run: kiosc login URL",
-				c.dataDir(), errors.Unwrap(e.Err))}
+			return reworded{e, fmt.Sprintf("cannot connect to a manager in the data directory %s (%s). %s\n"+
+				"  To use a remote site, run: kiosc login URL", c.dir, errors.Unwrap(e.Err), c.unreachableAdvice(e))}
 		}
 	case *client.InvalidTextError:
 		return wrongUsage(e.Error())

@@ -31,7 +31,7 @@ func newHealth() *cobra.Command {
 }
 
 func newManagerHealth() *cobra.Command {
-	c := connection{ignoreLogin: true}
+	c := connection{ignoreLogin: true, noWait: true}
 	var ready bool
 	cmd := &cobra.Command{
 		Use: "manager", Short: "Check the health of the local manager", Args: cobra.NoArgs,

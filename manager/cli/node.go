@@ -46,7 +46,7 @@ func newAdjustableLogger(cmd *cobra.Command, v *settings.Values) (logger *slog.L
 		lines = slog.NewJSONHandler(cmd.ErrOrStderr(), options)
 	}
 	handler := journal.NewHandler(lines, journal.Every)
-	logger = slog.New(handler)
+	logger = slog.New(journal.QuietAfter(cmd.Context(), handler))
 	logger.LogAttrs(cmd.Context(), slog.LevelInfo, "starting "+cmd.CommandPath(),
 		append(v.Given(), slog.String("version", version()))...)
 	for _, notice := range v.Notices {
@@ -60,7 +60,9 @@ func newServiceLogger(cmd *cobra.Command, v *settings.Values) (logger *slog.Logg
 	logger, level, written := newAdjustableLogger(cmd, v)
 	_ = os.Remove(filepath.Join(v.DataDir, levelFile)) // of an earlier process; this one begins with its own level
 	stop := onHangUp(func() { reloadLevel(v, level, logger) })
+	release := captureLibraries(logger.Handler())
 	return logger, func() {
+		release()
 		stop()
 		written()
 	}
@@ -236,6 +238,8 @@ func newManager() *cobra.Command {
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			logger, done := newServiceLogger(cmd, v)
 			defer done()
+			systemd, stop := notifySystemd(cmd, logger)
+			defer stop()
 			tuneCollector()
 			m, err := manager.New(cmd.Context(), managerConfig(v, logger))
 			if err != nil {
@@ -243,10 +247,11 @@ func newManager() *cobra.Command {
 			}
 			logger.Info("Kiosc is running", "url", m.URL(), "cluster_port", m.ClusterAddr())
 			if m.FirstPassword != "" { // which a log would keep for ever
-				logger.Warn("the user " + bootstrap.AdminName + " has no password yet; to generate one, run: kiosc " +
+				logger.Info("the user " + bootstrap.AdminName + " has no password yet; to generate one, run: kiosc " +
 					"user passwd " + bootstrap.AdminName)
 			}
 			defer onHangUp(m.ReloadCertificate)()
+			systemd.follow(managerPhase(m))
 			return m.Run(cmd.Context())
 		},
 	}
@@ -269,6 +274,9 @@ func newAgent() *cobra.Command {
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			logger, done := newServiceLogger(cmd, v)
 			defer done()
+			systemd, stop := notifySystemd(cmd, logger)
+			defer stop()
+			systemd.follow(agentPhase(cmd.Context(), v.DataDir))
 			identity, err := pki.LoadIdentity(v.DataDir)
 			if errors.Is(err, os.ErrNotExist) || err == nil && !identity.Valid(time.Now()) {
 				// Asked first, so that the cluster doesn't list a host that never comes.

@@ -4,6 +4,7 @@ package cli
 
 import (
 	"fmt"
+	"io"
 
 	"github.com/spf13/cobra"
 )
@@ -12,6 +13,9 @@ import (
 const featureLevel = 0
 
 var stuck []error
+
+// withPriorities has nothing to add: only Linux has the journal.
+func withPriorities(stderr io.Writer, _ []string) io.Writer { return stderr }
 
 func serverCommands() []*cobra.Command {
 	return []*cobra.Command{

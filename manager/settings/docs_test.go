@@ -46,6 +46,9 @@ Configure managers and agents with environment variables, then check the file be
 kiosc config check manager --env-file /etc/kiosc/manager.env
 ´´´
 
+As root, this also checks access to files and directories as the service's user, inside the systemd unit's sandbox, and
+prints the commands that fix it.
+
 [deploy/env.example](../deploy/env.example) lists every variable. Most also have a flag (´kiosc manager --help´,
 ´kiosc agent --help´), which takes precedence.
 

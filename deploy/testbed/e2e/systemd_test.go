@@ -125,8 +125,9 @@ func TestSystemdRunsTheServices(t *testing.T) {
 	s.run("kiosc", "config", "check", "manager", "--env-file", "/etc/kiosc/manager.env")
 	s.run("systemctl", "start", "kiosc-manager")
 	c := &testbed.Client{TB: t, Addr: ip + ":80"}
-	s.wait("the manager serves", c.Ready)
+	require.Equal(t, "Ready", s.property("kiosc-manager", "StatusText"))
 	c.Token = s.run("kiosc", "token", "create", "--user", "admin")
+	s.wait("the manager serves", c.Ready)
 	s.configure("agent", "KIOSC_NAME=host-1", "KIOSC_JOIN="+ip+":7443",
 		"KIOSC_JOIN_TOKEN="+s.run("kiosc", "join-token", "agent"))
 	s.run("systemctl", "start", "kiosc-agent")
@@ -192,7 +193,7 @@ func TestSystemdRunsTheServices(t *testing.T) {
 	require.Equal(t, "3", s.property("kiosc-agent", "ExecMainStatus"))
 	s.run("systemctl", "stop", "kiosc-manager")
 	s.run("touch", "/var/lib/kiosc/removed")
-	require.NoError(t, s.inside("systemctl", "start", "kiosc-manager").Run())
+	_ = s.inside("systemctl", "start", "kiosc-manager").Run() // whether it fails depends on when the manager notices
 	s.wait("the removed manager has ended", func() bool {
 		return s.property("kiosc-manager", "ActiveState") == "failed"
 	})
@@ -207,7 +208,7 @@ func TestSystemdRunsTheServices(t *testing.T) {
 			".env").CombinedOutput()
 		require.Error(t, err)
 		require.Contains(t, string(out), strings.Split(wrong, "=")[0]+" is ")
-		require.NoError(t, s.inside("systemctl", "start", unit).Run())
+		require.Error(t, s.inside("systemctl", "start", unit).Run())
 		s.wait(unit+" has failed", func() bool { return s.property(unit, "ActiveState") == "failed" })
 		require.Equal(t, "2", s.property(unit, "ExecMainStatus"))
 	}

@@ -40,7 +40,7 @@ func TestServer(t *testing.T) {
 	t.Run("ConfigCheck", s.testConfigCheck)
 
 	s.importImages(t)
-	s.run(t, "kiosc image-allow-list set 'kiosc-test/*' kiosc/demo")
+	s.run(t, "kiosc setup --allowed-images 'kiosc-test/*'")
 	project := s.uuid(t, "kiosc project create Lab --owner admin")
 	notes := s.startApp(t, project, "Notes", "appender", "--volumes notes:/data")
 	s.awaitApp(t, notes)
@@ -126,7 +126,7 @@ func (s *site) testJoin(t *testing.T, host *guest) {
 	host.run(t, "date --set '+3 minutes'")
 	eventually(t, func() error {
 		failed, _ := s.failedChecks(t)
-		if !slices.Contains(codes(failed), "clocks") {
+		if !slices.Contains(codes(failed), "clock") {
 			return errors.New("doctor does not report the host's clock")
 		}
 		return nil

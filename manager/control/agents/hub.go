@@ -3,6 +3,7 @@ package agents
 import (
 	"context"
 	"crypto/tls"
+	"errors"
 	"log/slog"
 	"maps"
 	"slices"
@@ -133,7 +134,11 @@ func (h *Hub) Serve(ctx context.Context, conn *tls.Conn, peer pki.Peer) {
 	}
 	defer h.remove(s)
 	if err := s.admit(ctx); err != nil {
-		logger.Warn("rejected an agent", "error", err)
+		if errors.Is(err, errHungUp) || ctx.Err() != nil {
+			logger.Debug("an agent's connection closed before its hello", "error", err)
+		} else {
+			logger.Warn("rejected an agent", "error", err)
+		}
 		return
 	}
 	logger.Info("agent connected", "name", s.hello.Name)

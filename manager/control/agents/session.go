@@ -73,7 +73,7 @@ func (s *session) admit(ctx context.Context) error {
 	defer cancel()
 	kind, _, control, err := s.tunnel.Accept(ctx)
 	if err != nil {
-		return fmt.Errorf("waiting for the control stream: %w", err)
+		return fmt.Errorf("waiting for the control stream: %w", s.orHungUp(err))
 	}
 	if kind != wire.Control {
 		return fmt.Errorf("the first stream has kind %d", kind)
@@ -81,7 +81,7 @@ func (s *session) admit(ctx context.Context) error {
 	s.control = control
 	control.SetReadDeadline(time.Now().Add(helloTimeout))
 	if s.hello, err = wire.ReadAs[*wire.Hello](control); err != nil {
-		return fmt.Errorf("reading the agent's hello: %w", err)
+		return fmt.Errorf("reading the agent's hello: %w", s.orHungUp(err))
 	}
 	control.SetReadDeadline(time.Time{})
 	version, ok := wire.Negotiate(s.hello.Versions)
@@ -105,6 +105,18 @@ func (s *session) admit(ctx context.Context) error {
 		welcome.Handover = s.handoff.Offer
 	}
 	return s.write(welcome)
+}
+
+// errHungUp is what an agent does that stops, or that has reached this manager by two addresses.
+var errHungUp = errors.New("the agent closed the connection")
+
+func (s *session) orHungUp(err error) error {
+	select {
+	case <-s.tunnel.Done():
+		return fmt.Errorf("%w: %w", errHungUp, err)
+	default:
+		return err
+	}
 }
 
 func (s *session) refuse(reason string) error {

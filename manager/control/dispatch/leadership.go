@@ -326,7 +326,11 @@ func (l *leadership) updateHealth(ctx context.Context, agents []state.Node) erro
 		if health == n.Health {
 			continue
 		}
-		l.d.logger.Warn("a Docker host is "+string(health), "name", n.Name, "node", n.ID, "unseen",
+		log := l.d.logger.Warn
+		if health == state.Ready {
+			log = l.d.logger.Info
+		}
+		log("a Docker host is "+string(health), "name", n.Name, "node", n.ID, "unseen",
 			time.Since(host.seen).Round(time.Second))
 		_, err := l.d.node.Propose(ctx, &state.NodeHealthChanged{Node: n.ID, Health: health, At: time.Now().UTC()})
 		if err != nil {

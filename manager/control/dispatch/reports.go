@@ -21,7 +21,9 @@ func (s *orderStream) storeReports(ctx context.Context, reports <-chan *wire.Rep
 		select {
 		case r := <-reports:
 			if _, err := s.store(ctx, r); err != nil {
-				s.d.logger.Warn("cannot store a report", "node", s.node, "error", err)
+				if ctx.Err() == nil { // otherwise the session or the leadership has ended, and the agent resends it
+					s.d.logger.Warn("cannot store a report", "node", s.node, "error", err)
+				}
 				return
 			}
 			if r.Done {

@@ -15,6 +15,7 @@ import (
 	"kiosc/cluster/msg"
 	"kiosc/cluster/state"
 	"kiosc/manager/node/datadir"
+	"kiosc/manager/node/disk"
 	"kiosc/manager/service/site"
 )
 
@@ -34,7 +35,7 @@ func (s *Service) RunScheduled(ctx context.Context, cfg Config) (summary msg.Tex
 	write := func(w io.Writer) error { return s.write(w, options) }
 	dest, err := s.destination(cfg)
 	if err != nil {
-		return "", false, asFault(err)
+		return "", false, asFault(err, cfg.Dir)
 	}
 	now := time.Now()
 	s.Content.RecordBackup(state.Backup{At: now, Scheduled: true, Unconfirmed: true})
@@ -45,7 +46,7 @@ func (s *Service) RunScheduled(ctx context.Context, cfg Config) (summary msg.Tex
 	}
 	removed, pruneErr := Prune(ctx, dest, s.ClusterID, cfg.Keep)
 	if err := errors.Join(err, pruneErr, s.release(ctx, dest)); err != nil {
-		return "", stored, asFault(err)
+		return "", stored, asFault(err, cfg.Dir)
 	}
 	return msg.New("wrote %s (%s), removed %d old backups", name, msg.Bytes(size), removed), true, nil
 }
@@ -77,9 +78,10 @@ func (s *Service) destination(cfg Config) (Destination, error) {
 }
 
 // asFault makes an error one that administrators see with the task, because it is theirs to mend.
-func asFault(err error) error {
+func asFault(err error, dir string) error {
 	if errors.As(err, new(*fault.Error)) {
 		return err
 	}
-	return fault.New(fault.Unavailable, msg.New("The backup failed: %s.", err))
+	return fault.New(fault.Unavailable, msg.Join(" ", msg.New("The backup failed: %s.", err),
+		disk.SandboxAdvice(err, dir)))
 }

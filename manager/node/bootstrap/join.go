@@ -101,8 +101,12 @@ func (b *starter) askToBeAdmitted(ctx context.Context, addresses []string) error
 		if code := fault.CodeOf(err); code != fault.Unavailable && code != fault.Internal && code != fault.NotFound {
 			return err
 		}
-		b.cfg.Logger.Warn("the cluster has not admitted this manager yet; retrying", "address",
-			addresses[i%len(addresses)], "error", err)
+		log := b.cfg.Logger.Warn
+		if i < 3 { // the manager that was asked may not know this one yet
+			log = b.cfg.Logger.Info
+		}
+		log("the cluster has not admitted this manager yet; retrying", "address", addresses[i%len(addresses)],
+			"error", err)
 		if backoff.Sleep(ctx, admitPause) != nil {
 			return fmt.Errorf("the cluster did not admit this manager: %w", err)
 		}

@@ -24,6 +24,7 @@ import (
 	"kiosc/cluster/pki"
 	"kiosc/cluster/state"
 	"kiosc/manager/node/datadir"
+	"kiosc/manager/node/disk"
 )
 
 // place is a location that may hold the store.
@@ -94,7 +95,8 @@ func (p *place) explain(err error) error {
 		return fault.New(fault.NoRoom, msg.New("The content store at %s is full. Free disk space, or move the store "+
 			"with \"kiosc store migrate\".", p.name))
 	}
-	return fault.New(fault.Unavailable, msg.New("The content store at %s cannot be used: %s.", p.name, err.Error()))
+	return fault.New(fault.Unavailable, msg.Join(" ", msg.New("The content store at %s cannot be used: %s.", p.name,
+		err.Error()), disk.SandboxAdvice(err, p.name)))
 }
 
 func isFull(err error) bool { return errors.Is(err, syscall.ENOSPC) || errors.Is(err, syscall.EDQUOT) }

@@ -11,11 +11,15 @@ import (
 // less.
 const patience = 3 * time.Second
 
+// restartPatience is how long managers may take to restart, or to start after each other, before the log warns.
+const restartPatience = time.Minute
+
 // Report logs who leads, and which of the other managers are in contact, whenever that changes, until ctx ends.
 func (n *Controller) Report(ctx context.Context) error {
 	tick := time.NewTicker(time.Second)
 	defer tick.Stop()
-	r := report{Controller: n, began: time.Now(), away: make(map[string]bool)}
+	r := report{Controller: n, began: time.Now(), away: make(map[string]bool),
+		warned: make(map[string]bool)}
 	for {
 		changed := n.node.LeaderChanged()
 		r.leaders()
@@ -35,13 +39,19 @@ type report struct {
 	began      time.Time
 	leader     string // node id; empty before the first one
 	leaderless bool
+	hadLeader  bool
 	away       map[string]bool
+	warned     map[string]bool // of those that are away
 }
 
 func (r *report) leaders() {
 	s := r.node.Status()
+	limit := restartPatience
+	if r.hadLeader = r.hadLeader || s.Leader != ""; r.hadLeader {
+		limit = patience
+	}
 	switch {
-	case s.Leader == "" && !r.leaderless && r.node.LeaderlessFor() > patience:
+	case s.Leader == "" && !r.leaderless && r.node.LeaderlessFor() > limit:
 		r.logger.Error("the cluster has no leader; apps keep running, but changes fail until a quorum of managers is " +
 			"reachable")
 	case s.Leader == "" || s.Leader == r.leader && !r.leaderless || !r.node.CaughtUp():
@@ -77,10 +87,14 @@ func (r *report) contact(m consensus.Member) {
 	}
 	away := time.Since(since) > contact
 	switch {
-	case away && !r.away[m.ID]:
+	case away && !r.warned[m.ID] && (r.leaderless || time.Since(since) > restartPatience):
 		r.logger.Warn("another manager is unreachable", "manager", r.store.NodeName(m.ID), "address", m.Address)
+		r.warned[m.ID] = true
+	case away && !r.away[m.ID]:
+		r.logger.Info("lost contact with another manager", "manager", r.store.NodeName(m.ID), "address", m.Address)
 	case !away && ok && r.away[m.ID]:
 		r.logger.Info("another manager is reachable again", "manager", r.store.NodeName(m.ID), "address", m.Address)
+		delete(r.warned, m.ID)
 	case !away:
 		return
 	}
