@@ -154,21 +154,8 @@ func replicasHideHosts(t *testing.T, c *cluster) {
 	requireNoFailure(t, l.during(interval, l.restartAgents))
 	c.Machines.Cut("d1")
 	results := l.during(interval, func() { l.await(75) })
-	onHosts := func(n int) func() bool {
-		return func() bool {
-			all, hosts := instancesOf(&c.Client, l.app), make(map[string]bool)
-			for _, in := range all {
-				hosts[in.Node] = true
-			}
-			return len(all) == 4 && len(hosts) == n
-		}
-	}
-	requireNoFailure(t, results)
-	c.Wait(settling, "the replicas fail over", onHosts(2))
 	c.Machines.Heal("d1")
+	requireNoFailure(t, results)
 	c.WaitReady()
-	requireNoFailure(t, l.during(10*interval, func() {
-		c.Wait(5*grace+settling, "the replicas are rebalanced", onHosts(3))
-	}))
 	c.discard(l.app)
 }

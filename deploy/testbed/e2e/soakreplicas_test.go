@@ -80,3 +80,25 @@ func summarize(t *testing.T, what string, results []loadResult) []loadResult {
 	t.Logf("%s: %d of %d failed, slowest success %s", what, failed, len(results), slowest.Round(time.Millisecond))
 	return results
 }
+
+// TestSoak_Rebalancing moves a replica back to a host that has returned, without a failed request.
+func TestSoak_Rebalancing(t *testing.T) {
+	c := &cluster{testbed.StartCluster(t, testbed.Options{Managers: 3, Agents: 3, Grace: grace}), map[string]string{}}
+	l := newReplicaLoad(t, c, 2)
+	onHosts := func(n int) func() bool {
+		return func() bool {
+			all, hosts := instancesOf(&c.Client, l.app), make(map[string]bool)
+			for _, in := range all {
+				hosts[in.Node] = true
+			}
+			return len(all) == 4 && len(hosts) == n
+		}
+	}
+	c.Machines.Cut("d1")
+	c.Wait(settling, "the replicas fail over", onHosts(2))
+	c.Machines.Heal("d1")
+	c.WaitReady()
+	requireNoFailure(t, l.during(250*time.Millisecond, func() {
+		c.Wait(5*grace+settling, "the replicas are rebalanced", onHosts(3))
+	}))
+}
