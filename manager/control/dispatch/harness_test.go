@@ -28,8 +28,10 @@ type fixture struct {
 }
 
 // run runs a test with a fixture. The test has to use the T that it is given.
-func run(t *testing.T, test func(t *testing.T, f *fixture)) {
-	memory.Run(t, func(c *memory.Cluster) {
+func run(t *testing.T, test func(t *testing.T, f *fixture)) { runAt(t, state.KnownLevel, test) }
+
+func runAt(t *testing.T, level state.FeatureLevel, test func(t *testing.T, f *fixture)) {
+	memory.RunAt(t, level, func(c *memory.Cluster) {
 		f := &fixture{T: c.T, Cluster: c}
 		f.Do(&state.UserCreated{User: state.User{ID: "u1", Name: "ana", Active: true}})
 		f.Do(&state.ProjectCreated{

@@ -58,6 +58,8 @@ func (p *placer) rebalance(ctx context.Context) error {
 		pools, moving, err = tx.Crowded()
 		return err
 	})
+	// A stopped app keeps a trial instance whose removal has failed.
+	moving = slices.DeleteFunc(moving, func(in state.Instance) bool { return in.Status.Action == state.Delete })
 	if len(moving) > 0 { // of an earlier leader
 		b.moving = moving[0].ID
 	}

@@ -211,6 +211,78 @@ func TestRebalance_YieldsToActions(t *testing.T) {
 	}
 }
 
+func TestRebalance_YieldsToADeployment(t *testing.T) {
+	for name, displaced := range map[string]bool{"during the trial": false, "while the old replica has users": true} {
+		t.Run(name, func(t *testing.T) {
+			run(t, func(t *testing.T, f *fixture) {
+				f.crowd(2, nil)
+				f.Do(&state.QuotaSet{Project: "p1", Quota: state.Quota{Running: new(int64(3))}})
+				f.Host("d2").Connect(f.m1.Manager)
+				trial := f.awaitMove()
+				if displaced {
+					f.Manager("m2", nil).Tell(&wire.Visits{Open: map[string]int{trial.Replaces: 1}})
+					memory.Pass(2 * dispatch.DefaultInstanceDrain)
+					require.True(t, f.read(trial.Replaces).Displaced)
+				}
+				c := f.definition("web")
+				c.Spec.Tag = "2"
+				f.Do(&state.ContainerUpdated{Container: "web", Spec: c.Spec, Seen: c.ModifiedAt, Deploy: true,
+					Time: time.Now().UTC()})
+				for range 60 {
+					memory.Pass(time.Second)
+					_, ready := f.observeWeb()
+					require.Positive(t, ready)
+				}
+				pool := f.poolOf("web")
+				require.Equal(t, state.OutcomeSucceeded, f.definition("web").Deployment.Outcome)
+				require.Len(t, pool, 2)
+				for _, in := range pool {
+					require.Equal(t, "2", in.Spec.Tag)
+					require.False(t, in.Trial)
+				}
+			})
+		})
+	}
+}
+
+func TestRebalance_ContinuesAfterAFailedRemoval(t *testing.T) {
+	run(t, func(t *testing.T, f *fixture) {
+		f.crowd(2, nil)
+		f.container("zoo", func(s *spec.Spec) { s.Replicas = 2 })
+		memory.Pass(time.Second)
+		d2 := f.Host("d2")
+		d2.Fails = func(o *wire.Order) string { return map[string]string{"delete": "device is busy"}[o.Action] }
+		d2.Connect(f.m1.Manager)
+		trial := f.awaitMove()
+		f.act("web", state.Stop)
+		memory.Pass(settled)
+		require.True(t, f.read(trial.ID).Rebalances(), "it remains")
+		pool := f.poolOf("zoo")
+		require.Len(t, pool, 2)
+		require.NotEqual(t, pool[0].Node, pool[1].Node)
+	})
+}
+
+func TestRebalance_WaitsForLevel7(t *testing.T) {
+	runAt(t, state.ReleaseA3110a68, func(t *testing.T, f *fixture) {
+		f.crowd(2, nil)
+		f.Refuse(func(c state.Command) error {
+			if state.LevelOf(c) > state.ReleaseA3110a68 {
+				t.Errorf("%T was proposed at level 6", c)
+			}
+			return nil
+		})
+		f.Host("d2").Connect(f.m1.Manager)
+		memory.Pass(settled)
+		require.Equal(t, []string{"d1", "d1"}, f.replicaHosts())
+
+		f.Refuse(nil)
+		f.Do(&state.FeatureLevelReached{Level: state.Level7})
+		memory.Pass(settled)
+		require.Equal(t, []string{"d1", "d2"}, f.replicaHosts())
+	})
+}
+
 func TestRebalance_SurvivesALeaderChange(t *testing.T) {
 	run(t, func(t *testing.T, f *fixture) {
 		d1, d2, m2 := f.crowd(2, nil), f.Host("d2"), f.manager("m2", nil)

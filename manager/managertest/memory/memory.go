@@ -49,6 +49,12 @@ type Cluster struct {
 // Run runs a test of a cluster in a bubble of its own, in which time passes only while everything waits.
 func Run(t *testing.T, test func(c *Cluster)) {
 	t.Helper()
+	RunAt(t, state.KnownLevel, test)
+}
+
+// RunAt is Run at a given feature level.
+func RunAt(t *testing.T, level state.FeatureLevel, test func(c *Cluster)) {
+	t.Helper()
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		store, err := state.Open(filepath.Join(t.TempDir(), "state.db"))
@@ -57,7 +63,7 @@ func Run(t *testing.T, test func(c *Cluster)) {
 		ca, err := pki.NewCA("memory", time.Now())
 		require.NoError(t, err)
 		c := &Cluster{T: t, Store: store, ca: ca, managers: make(map[string]*Manager)}
-		c.Do(&state.FeatureLevelReached{Level: state.KnownLevel})
+		c.Do(&state.FeatureLevelReached{Level: level})
 		test(c)
 	})
 }
