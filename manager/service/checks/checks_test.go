@@ -57,7 +57,8 @@ type fixture struct {
 // newSite returns a well-configured site on one machine, with two Docker hosts and no policies.
 func newSite(t *testing.T, level state.FeatureLevel) fixture {
 	host := func(id, name string) site.NodeStatus {
-		return site.NodeStatus{ID: id, Name: name, Role: "agent", Health: "ready", Diagnosed: true}
+		return site.NodeStatus{ID: id, Name: name, Role: "agent", Health: "ready", Diagnosed: true,
+			EgressVerified: true, DiskSize: 1 << 40}
 	}
 	s := &sources{
 		status: site.ClusterStatus{Quorum: true, Nodes: []site.NodeStatus{
@@ -159,6 +160,15 @@ func TestRun_ClassifiesWarningsByTopic(t *testing.T) {
 	assert.Equal(t, []string{"clock docker-2", "host-firewall docker-2"}, f.with("unknown"))
 }
 
+func TestRun_DoesNotPassWhatIsUnchecked(t *testing.T) {
+	f := newSite(t, state.KnownLevel)
+	f.status.Nodes[1].EgressVerified = false
+	f.status.Nodes[2].Health, f.status.Nodes[2].DiskSize = "no-docker", 0
+	f.facts.Certificate, f.facts.URL = false, "https://kiosc.example.org"
+	assert.ElementsMatch(t, []string{"host-firewall docker-1", "host-firewall docker-2", "disk-space docker-2",
+		"web-certificate"}, f.with("unknown"))
+}
+
 func TestRun_WithoutALeader(t *testing.T) {
 	f := newSite(t, state.KnownLevel)
 	f.status.Quorum = false
@@ -217,6 +227,18 @@ func TestAccept_CoversOnlyTheProblemOnItsHost(t *testing.T) {
 	require.NoError(t, f.accept("host-firewall", secondHost, "A test host."))
 	f.Do(&state.NodeRemoved{Force: true, Node: secondHost, At: time.Now().UTC()})
 	assert.Empty(t, f.with("accepted"), "the decision is removed with its node")
+}
+
+func TestAccept_DoesNotHideAnEgressProblem(t *testing.T) {
+	f := newSite(t, state.KnownLevel)
+	f.warn(1, wire.TopicFirewall, "The host's firewall blocks ports.")
+	require.NoError(t, f.accept("host-firewall", "", "No app needs them."))
+	f.status.Nodes[1].EgressProblem = "The test has failed."
+	assert.Contains(t, f.with("failed"), "host-firewall docker-1")
+
+	f.warn(1, wire.TopicFirewall, "It cannot enforce egress policies. The test has failed.")
+	require.NoError(t, f.accept("host-firewall", "", "A test host."))
+	assert.Len(t, f.with("accepted"), 2, "the problem is listed once")
 }
 
 func TestAccept_AnotherUnrecoverableVolumeFailsAgain(t *testing.T) {

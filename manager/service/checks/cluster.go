@@ -85,7 +85,7 @@ func (v *survey) nodes() error {
 	}
 	if v.leaderless { // only the leader hears from Docker hosts
 		v.unknown(needsLeader, "node-down", "docker-hosts", "node-health", "node-setup", "disk-space", "clock",
-			"web-certificate", "host-firewall")
+			"web-certificate", "cluster-certificates", "host-firewall")
 	} else if ready == 0 {
 		v.fail("docker-hosts", nodesPage, "No Docker host is ready, so apps cannot start.")
 	}
@@ -122,12 +122,14 @@ func (v *survey) node(n *site.NodeStatus) {
 	if isHost(n) {
 		const tooOld msg.Text = "Its agent is too old for this check, or has not reported yet."
 		silent := isDown || v.leaderless
+		mentionsEgress := func(text msg.Text) bool { return strings.Contains(text.String(), n.EgressProblem.String()) }
 		switch {
-		case slices.Contains(warnings.Topics, wire.TopicFirewall):
-		case silent:
-			v.add("host-firewall", client.CheckUnknown, says("Its current state is unknown."))
-		case n.EgressProblem != "": // no project needs it yet, so it is not among the warnings
+		case !silent && n.EgressProblem != "" && !slices.ContainsFunc(warnings.Texts, mentionsEgress):
+			// It is among the warnings only once a project needs it. Another, accepted warning must not hide it.
 			v.fail("host-firewall", page, says(n.EgressProblem), n.EgressProblem.String())
+		case slices.Contains(warnings.Topics, wire.TopicFirewall):
+		case silent || n.Diagnosed && (!n.EgressVerified || n.Health != string(state.Ready)):
+			v.add("host-firewall", client.CheckUnknown, says("Its current state is unknown."))
 		case !n.Diagnosed:
 			v.add("host-firewall", client.CheckUnknown, says(tooOld))
 		default:
@@ -135,6 +137,9 @@ func (v *survey) node(n *site.NodeStatus) {
 		}
 		if !silent && !n.Diagnosed {
 			v.add("clock", client.CheckUnknown, says(tooOld))
+		}
+		if !silent && n.DiskSize == 0 {
+			v.add("disk-space", client.CheckUnknown, says("Its free disk space is unknown."))
 		}
 	}
 	for i := first; i < len(v.Results); i++ {

@@ -69,6 +69,9 @@ func (v *survey) setup() error {
 	default:
 		v.fail("tls", "", "This site does not use TLS (HTTPS), so passwords and app data are sent unencrypted.")
 	}
+	if !f.Certificate && (f.Proxied || strings.HasPrefix(f.URL, "https://")) {
+		v.unknown("Kiosc cannot check the certificate of a reverse proxy.", "web-certificate")
+	}
 	if f.SelfSigned && !f.Proxied { // a reverse proxy has its own certificate
 		v.fail("tls-self-signed", "", "The TLS certificate is self-signed, so browsers show a warning.")
 	}
