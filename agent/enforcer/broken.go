@@ -2,6 +2,7 @@ package enforcer
 
 import (
 	"slices"
+	"strings"
 	"time"
 
 	"kiosc/cluster/msg"
@@ -30,6 +31,9 @@ func (e *Enforcer) noteBroken(errs map[string]error) {
 	if ids := e.Broken(); len(ids) > 0 {
 		warning = msg.New("The egress policy of project %s cannot be enforced, so its apps do not run on this "+
 			"host: %s.", ids[0], broken[ids[0]].err)
+		if len(ids) > 1 { // otherwise, accepting the first project's risk would hide the others
+			warning = msg.New("%s Other affected projects: %s.", warning, strings.Join(ids[1:], ", "))
+		}
 	}
 	e.cfg.Warn("egress-network", warning)
 }

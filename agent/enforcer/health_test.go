@@ -8,6 +8,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"kiosc/cluster/msg"
 	"kiosc/cluster/wire"
 )
 
@@ -25,4 +26,15 @@ func TestStatus_OneFailureIsNoProblem(t *testing.T) {
 		e.ReportHost(failure, true)
 		require.Equal(t, Problem(failure), e.Status().Problem)
 	})
+}
+
+func TestNoteBroken_NamesEveryProject(t *testing.T) {
+	var warning msg.Text
+	err, old := errors.New("no bridge"), breakage{since: time.Now().Add(-2 * patience)}
+	e := &Enforcer{
+		cfg:    Config{Warn: func(_ string, text msg.Text) { warning = text }},
+		broken: map[string]breakage{"p": old, "q": old},
+	}
+	e.noteBroken(map[string]error{"p": err, "q": err})
+	require.Regexp(t, `project p .*: no bridge\. Other affected projects: q\.$`, warning.String())
 }
