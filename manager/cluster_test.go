@@ -431,6 +431,8 @@ func TestWithoutQuorumReadsGoOnAndWritesAreRefused(t *testing.T) {
 	err := survivor.ask("POST /kioscadmin/api/cluster/join-token/agent", map[string]bool{"rotate": true}, &secret{})
 	require.ErrorContains(t, err, "503")
 	require.ErrorContains(t, err, "Nothing was changed")
+	require.Subset(t, survivor.checks(client.CheckFailed), []string{"leader", "egress-default"})
+	require.Subset(t, survivor.checks(client.CheckUnknown), []string{"tasks", "docker-hosts", "host-firewall"})
 
 	said := func() string { return strings.Join(log.of(survivor.cfg.Name)[before:], "") }
 	require.Eventually(t, func() bool {

@@ -8,8 +8,21 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"kiosc/manager"
+	"kiosc/manager/client"
 	"kiosc/manager/node/backup"
 )
+
+// checks returns the codes of the results that have a status.
+func (n *node) checks(status string) (codes []string) {
+	var list client.Checks
+	require.NoError(n, n.ask("GET /kioscadmin/api/checks", nil, &list))
+	for _, c := range list.Checks {
+		if c.Status == status {
+			codes = append(codes, c.Code)
+		}
+	}
+	return codes
+}
 
 func TestOverview_MissingBackupsAndTLS(t *testing.T) {
 	t.Parallel()

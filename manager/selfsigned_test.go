@@ -53,4 +53,6 @@ func TestAManagersOwnCertificate(t *testing.T) {
 	require.NoError(t, err)
 	defer conn.Close()
 	require.NoError(t, conn.ConnectionState().PeerCertificates[0].VerifyHostname("kiosc.example.org"))
+	require.Contains(t, n.checks("failed"), "tls-self-signed")
+	require.Contains(t, n.checks("ok"), "tls")
 }

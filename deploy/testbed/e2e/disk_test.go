@@ -98,7 +98,10 @@ func TestFullDisk(t *testing.T) {
 	})
 	require.NoError(t, os.Remove(filling))
 	c.WaitReady()
-	second.Wait(moment, "nobody warns any more", func() bool { return !strings.Contains(status(second), "Warnings") })
+	second.Wait(moment, "nobody warns any more", func() bool {
+		text := status(second)
+		return !strings.Contains(text, "disk-space") && !strings.Contains(text, "node-health")
+	})
 	code, body = first.Request(http.MethodPost, folders, map[string]any{"name": "x"})
 	require.Equal(t, http.StatusCreated, code, string(body))
 }

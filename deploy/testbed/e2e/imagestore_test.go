@@ -115,7 +115,7 @@ func TestImageStore_LifeCycle(t *testing.T) {
 		s.removedBuildIsNotPulled("removed-pool", "--replicas=1")
 		s.discardedLimitIsReported()
 
-		require.NotContains(t, s.CLI("cluster", "status"), "nearly full")
+		require.NotContains(t, s.CLI("cluster", "status"), "Docker's data is nearly full")
 		fill(t, s.Machines.ImageDir("d1"), 8<<20)
 		s.Wait(moment, "a warning about the disk with the images", func() bool {
 			return strings.Contains(s.CLI("cluster", "status"), "of 400 MiB are free")
