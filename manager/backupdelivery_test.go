@@ -45,7 +45,7 @@ func (n *node) requireBackupCounted(counted bool) {
 	n.Helper()
 	require.Equal(n, counted, !strings.Contains(n.metrics(), "\nkiosc_backup_last_timestamp_seconds 0\n"), "metric")
 	require.Equal(n, counted, n.storeStatus().OldestBackup != nil, "store status")
-	backedUp, err := n.m.Service().Site.BackedUp(auth.Operator(), nil)
+	backedUp, _, err := n.m.Service().Site.BackedUp(auth.Operator(), nil)
 	require.NoError(n, err)
 	require.Equal(n, counted, backedUp, "overview")
 }

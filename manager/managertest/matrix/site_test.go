@@ -301,7 +301,7 @@ var clusterOperations = []operation{
 			request := site.BackupRequest{Passphrase: "a long passphrase", Confirm: true}
 			b, err := c.Service.Site.Backup(c.ctx, a, request)
 			_, concerns := c.Service.Site.BackupConcerns(a)
-			_, failed := c.Service.Site.FailedBackup(a)
+			_, _, failed := c.Service.Site.BackedUp(a, nil)
 			return errors.Join(err, concerns, failed,
 				c.Service.Site.ConfirmBackup(c.ctx, a, client.BackupResult{ID: b.ID}))
 		},

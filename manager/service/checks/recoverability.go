@@ -52,7 +52,7 @@ func (v *survey) content() error {
 }
 
 func (v *survey) backups() error {
-	backedUp, err := v.Site.BackedUp(operator, v.tasks)
+	backedUp, failed, err := v.Site.BackedUp(operator, v.tasks)
 	switch {
 	case err != nil:
 		return err
@@ -68,10 +68,6 @@ func (v *survey) backups() error {
 	} else if at := v.facts.Backups; at.Local {
 		v.fail("backups-local", site.BackupsPage, msg.New("Backups are stored on a manager's own disk, at %s. They "+
 			"would be lost with that machine.", at.Name), at.Name)
-	}
-	failed, err := v.Site.FailedBackup(operator)
-	if err != nil {
-		return err
 	}
 	if !failed.IsZero() && !v.reported("backup-result") {
 		v.fail("backup-result", site.BackupsPage, msg.New("The last backup failed on %s.", msg.Moment(failed)))

@@ -15,33 +15,24 @@ import (
 // recentBackups is how long a requested backup affects the overview.
 const recentBackups = 7 * 24 * time.Hour
 
-// BackedUp reports whether backups are scheduled, or one succeeded in the last week, for example in a cron job.
-func (s *Service) BackedUp(a auth.Actor, tasks []TaskStatus) (succeeded bool, err error) {
+// BackedUp reports whether backups are scheduled, or one succeeded in the last week, for example in a cron job. If that
+// week's latest finished backup has failed, it also returns its time.
+func (s *Service) BackedUp(a auth.Actor, tasks []TaskStatus) (backedUp bool, failed time.Time, err error) {
 	if err := a.CheckAdmin(); err != nil {
-		return false, err
+		return false, failed, err
 	}
-	if slices.ContainsFunc(tasks, func(t TaskStatus) bool { return t.Name == BackupTask && t.Next != nil }) {
-		return true, nil
-	}
+	backedUp = slices.ContainsFunc(tasks, func(t TaskStatus) bool { return t.Name == BackupTask && t.Next != nil })
 	err = s.backupEvents(recentBackups, func(e *state.Event) (more bool) {
-		succeeded = e.Status == state.EventOK
-		return !succeeded
-	})
-	return succeeded, err
-}
-
-// FailedBackup returns the time of the last week's latest finished backup if it has failed, and otherwise zero.
-func (s *Service) FailedBackup(a auth.Actor) (at time.Time, err error) {
-	if err := a.CheckAdmin(); err != nil {
-		return at, err
-	}
-	err = s.backupEvents(recentBackups, func(e *state.Event) (more bool) {
-		if e.Status == state.EventFailed && e.Of != "" { // a refused request has not begun a backup
-			at = e.Time
+		if e.Status == state.EventOK {
+			backedUp = true
+			return false
 		}
-		return at.IsZero() && e.Status != state.EventOK
+		if e.Status == state.EventFailed && e.Of != "" && failed.IsZero() { // a refused request has not begun a backup
+			failed = e.Time
+		}
+		return !backedUp || failed.IsZero()
 	})
-	return at, err
+	return backedUp, failed, err
 }
 
 // BackupConcerns reports clients that take unencrypted backups, or whose backups are not counted. Only each client's
