@@ -80,14 +80,14 @@ func (e *Engine) causeOfExit(ctx context.Context, info *container.InspectRespons
 		return otherCause, true
 	case s.OOMKilled || h.oom:
 		return outOfMemory, err == nil
-	case h.died:
+	case h.died && !h.stopped: // a start script may respond to SIGTERM by killing its child
 		return likelyOutOfMemory, err == nil
 	}
 	return otherCause, err == nil
 }
 
 // exitHistory lists the events of a Docker container's last run. Docker keeps the last 256 events of all containers.
-type exitHistory struct{ killed, oom, died bool }
+type exitHistory struct{ killed, stopped, oom, died bool }
 
 func (e *Engine) exitHistory(ctx context.Context, info *container.InspectResponse) (h exitHistory, _ error) {
 	started, startErr := time.Parse(time.RFC3339Nano, info.State.StartedAt)
@@ -110,11 +110,12 @@ func (e *Engine) exitHistory(ctx context.Context, info *container.InspectRespons
 		Filters: filters.NewArgs(filters.Arg("container", info.ID), filters.Arg("event", "kill"),
 			filters.Arg("event", "oom"), filters.Arg("event", "die")),
 	})
-	for !h.killed && !(h.died && (h.oom || info.State.OOMKilled)) {
+	for !h.killed && !(h.died && (h.stopped || h.oom || info.State.OOMKilled)) {
 		select {
 		case m := <-messages:
 			signal := m.Actor.Attributes["signal"] // Podman omits it
 			h.killed = m.Action == events.ActionKill && (signal == "9" || signal == "")
+			h.stopped = h.stopped || m.Action == events.ActionKill && signal == "15"
 			h.oom, h.died = h.oom || m.Action == events.ActionOOM, h.died || m.Action == events.ActionDie
 		case err := <-failed:
 			if errors.Is(err, io.EOF) {

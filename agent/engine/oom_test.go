@@ -27,6 +27,7 @@ func TestInspect_CauseOfExit137(t *testing.T) {
 		"no flag":                      {history: "die", likely: true},
 		"event after die":              {history: "die oom", certain: true},
 		"earlier SIGHUP":               {history: "kill:1 die", likely: true},
+		"137 in response to a stop":    {history: "kill:15 die"},
 		"stop timeout":                 {history: "kill:15 kill:9 die"},
 		"stop after a child's kill":    {history: "oom kill:9 die", flag: true},
 		"restart of Docker":            {},

@@ -42,15 +42,16 @@ func (g *Gateway) Explain(t proxy.Target, f proxy.Failure) msg.Text {
 		}
 		return text
 	}
-	if f.Kind == proxy.NoAnswer && !g.stillAccepts(t) {
+	if f.Kind == proxy.NoAnswer && g.hasStopped(t) {
 		return "It stopped while handling the request, for example because it crashed or ran out of memory. Check " +
 			"its status and its log."
 	}
 	return causes[f.Kind]
 }
 
-// stillAccepts tells a wrong protocol from an exit, whose report arrives only after the error page was sent.
-func (g *Gateway) stillAccepts(t proxy.Target) bool {
+// hasStopped tells an exit, whose report arrives only after the error page was sent, from a wrong protocol. Only the
+// Docker host's answer is evidence of one.
+func (g *Gateway) hasStopped(t proxy.Target) bool {
 	ctx, cancel := context.WithTimeout(context.Background(), redialTimeout)
 	defer cancel()
 	t.TLS, t.H2C = false, false
@@ -58,7 +59,7 @@ func (g *Gateway) stillAccepts(t proxy.Target) bool {
 	if err == nil {
 		conn.Close()
 	}
-	return err == nil
+	return err != nil && !errors.Is(err, proxy.ErrUnreachable)
 }
 
 // Remedy leads the visitors of an app whose volumes are on an unreachable host to the lobby, which lists them with
