@@ -3,6 +3,7 @@ package bundle_test
 import (
 	"io"
 	"io/fs"
+	"strings"
 	"syscall"
 	"testing"
 	"testing/fstest"
@@ -98,12 +99,28 @@ func TestPlaceholders_StopTheDeploymentUnlessTheirFileIsSkipped(t *testing.T) {
 	require.Empty(t, published)
 }
 
-func TestScan_FindsExecutablesWithoutPermissions(t *testing.T) {
+func TestPlaceholders_AreSkippedIfListedOrStale(t *testing.T) {
+	for _, line := range []string{"*.icloud", "data/.a.csv.icloud"} {
+		published, err := deployBoth(t, ".kioscignore", line, "data/.a.csv.icloud", "")
+		require.NoError(t, err, line)
+		require.NotContains(t, published, "data/.a.csv.icloud")
+	}
+	published, err := deployBoth(t, ".a.csv.icloud", "", "a.csv", "1")
+	require.NoError(t, err)
+	require.Equal(t, []string{"a.csv"}, published)
+}
+
+func TestExecutables_AreGuessedOnlyWithoutPermissions(t *testing.T) {
 	for mode, guessed := range map[fs.FileMode]bool{0: true, 0o666: true, 0o444: true, 0o644: false} {
 		for content, magic := range map[string]bool{"#!/bin/sh\n": true, "\x7fELF\x02": true, "#": false, "": false} {
 			f, err := bundle.Scan(fstest.MapFS{"run": {Data: []byte(content), Mode: mode}})
 			require.NoError(t, err)
 			want := regular("run", content)
+			require.Equal(t, bundle.Index{want}, f.Index, "a folder on Unix has permissions")
+			open := func() (io.ReadCloser, error) { return io.NopCloser(strings.NewReader(content)), nil }
+			f, err = bundle.Collect([]bundle.Entry{{Name: "run", Mode: mode, Size: int64(len(content)), Open: open}},
+				nil, bundle.Digest)
+			require.NoError(t, err)
 			want.Executable = guessed && magic
 			require.Equal(t, bundle.Index{want}, f.Index, "%v %q", mode, content)
 		}

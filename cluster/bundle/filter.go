@@ -79,6 +79,8 @@ type Filter struct {
 	kept map[string]bool // for each visited name
 	// These resemble a control file, but are not read.
 	unreadIgnore, unreadConfig []string
+	// needed are the files that have an iCloud placeholder, and that no rule skips.
+	needed []string
 }
 
 // otherLineBreaks come from word processors.
@@ -161,12 +163,18 @@ func (f *Filter) visit(e visited) (why msg.Text, err error) {
 	}
 	// The rules apply to the file that a placeholder stands for. A pattern such as .* must not hide that it is missing.
 	if original, ok := PlaceholderFor(e.name); ok && !e.dir {
-		r := f.match(original, false)
-		if r == nil || r.reason == "" || isControlFile(original) {
+		if isControlFile(original) {
 			return "", errPlaceholder(original)
 		}
 		f.kept[e.name] = false
-		return r.reason, nil
+		if r := f.match(original, false); r != nil && r.reason != "" {
+			return r.reason, nil
+		}
+		if r := f.match(e.name, false); r != nil && r.reason != "" && strings.HasSuffix(r.pattern, ".icloud") {
+			return r.reason, nil
+		}
+		f.needed = append(f.needed, original) // a copied folder can have both
+		return Temporary, nil
 	}
 	r := f.match(e.name, e.dir)
 	if r != nil {
@@ -202,6 +210,11 @@ func (f *Filter) visit(e visited) (why msg.Text, err error) {
 
 // finish fails if a control file or a pattern has had no effect, although its author must expect one.
 func (f *Filter) finish() error {
+	for _, name := range f.needed {
+		if _, exists := f.kept[name]; !exists {
+			return errPlaceholder(name)
+		}
+	}
 	publishes := make(map[string]bool) // by folder
 	for name, kept := range f.kept {
 		publishes[path.Dir(name)] = publishes[path.Dir(name)] || kept

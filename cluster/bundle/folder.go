@@ -9,6 +9,7 @@ import (
 	"io/fs"
 	"path"
 	"path/filepath"
+	"runtime"
 	"slices"
 	"strings"
 
@@ -98,6 +99,9 @@ func ScanNamed(fsys fs.FS, folder string) (Folder, error) {
 			return ErrUnreadable(name, err)
 		}
 		mode := PlainMode(info.Mode())
+		if runtime.GOOS != "windows" { // the permissions are real, so IsExecutable must not guess
+			mode = mode&^0o077 | 0o600
+		}
 		if isControlFile(name) {
 			mode = followedMode(fsys, name)
 		}
