@@ -16,9 +16,10 @@ func TestNeedInstallsOnlyWhereItMay(t *testing.T) {
 	t.Parallel()
 	bin, done := t.TempDir(), filepath.Join(t.TempDir(), "done")
 	for name, script := range map[string]string{
-		"docker":  "exit 1", // no engine answers
-		"apt-get": `echo "apt-get $*" >>"$DONE"`,
-		"id":      `echo "${USER_ID:-0}"`,
+		"docker":    "exit 1", // no engine answers
+		"apt-cache": `[ "$DEBIAN" = 13 ] && echo "Package: $2"`,
+		"apt-get":   `echo "apt-get $*" >>"$DONE"`,
+		"id":        `echo "${USER_ID:-0}"`,
 	} {
 		require.NoError(t, os.WriteFile(filepath.Join(bin, name), []byte("#!/bin/sh\n"+script+"\n"), 0o755))
 	}
@@ -44,6 +45,13 @@ func TestNeedInstallsOnlyWhereItMay(t *testing.T) {
 	require.NoError(t, err, out)
 	require.Equal(t, "need: going to install one two\n", out)
 	require.Contains(t, did, "install -y -qq --no-install-recommends one two")
+
+	for env, want := range map[string]string{"DEBIAN=12": "docker.io", "DEBIAN=13": "docker-cli"} {
+		out, did, err = need(env, "no-such-program=docker-cli")
+		require.NoError(t, err, out)
+		require.Equal(t, "need: going to install "+want+"\n", out)
+		require.Contains(t, did, "--no-install-recommends "+want+"\n")
+	}
 
 	for answer, installs := range map[string]bool{"n": false, "": true} {
 		terminal := exec.Command("script", "--quiet", "--return", "--command", "../need no-such-program=one",
