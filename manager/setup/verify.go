@@ -7,12 +7,14 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"net/http"
 	"slices"
 	"strings"
 
 	"kiosc/cluster/egress"
 	"kiosc/cluster/pki"
 	"kiosc/manager/client"
+	"kiosc/manager/web/acme"
 )
 
 // verify checks that a site with a running manager works.
@@ -25,9 +27,11 @@ func (p *Plan) verify(ctx context.Context, log io.Writer, admin *client.Client) 
 		{true, "Checking the nodes.", "a node is not ready", func(ctx context.Context) error {
 			return p.checkNodes(ctx, admin)
 		}},
+		{p.manager.after.Manager.Web.ACME.Directory != "", "Waiting for the certificate.",
+			"the CA has issued no certificate", obtainCertificate(admin, p.probeWeb)},
 		{true, "Checking the web server.", "the site does not respond as configured", p.probeWeb},
 		{p.progress.NewSite, "Verifying the content store.", "the content store is not usable", verifyStore(admin)},
-		{p.progress.Backup, "Taking a backup.", "the backup failed", takeBackup(admin)},
+		{p.progress.Backup, "Taking a backup.", "the backup failed", runTask(admin, "backup")},
 	} {
 		if !check.needed {
 			continue
@@ -122,12 +126,25 @@ func verifyStore(admin *client.Client) func(context.Context) error {
 	}
 }
 
-// takeBackup returns a check that runs the backup task, and then follows it.
-func takeBackup(admin *client.Client) func(context.Context) error {
+// obtainCertificate returns a check that asks the CA now, unless the site already responds. After a failure, the
+// manager itself would wait for up to hours, also across restarts.
+func obtainCertificate(admin *client.Client, probe func(context.Context) error) func(context.Context) error {
+	renew := runTask(admin, acme.TaskName)
+	return func(ctx context.Context) error {
+		if probe(ctx) == nil {
+			return nil
+		}
+		return renew(ctx)
+	}
+}
+
+// runTask returns a check that runs a periodic task, after any run in progress, and then follows it.
+func runTask(admin *client.Client, name string) func(context.Context) error {
 	started := false
 	return func(ctx context.Context) error {
 		if !started {
-			if _, err := admin.RunTask(ctx, "backup"); client.IsTemporary(err) {
+			_, err := admin.RunTask(ctx, name)
+			if client.IsTemporary(err) || client.HasStatus(err, http.StatusConflict) {
 				return err
 			} else if err != nil {
 				return final{err}
@@ -139,7 +156,7 @@ func takeBackup(admin *client.Client) func(context.Context) error {
 			return err
 		}
 		for _, task := range tasks {
-			if task.Name == "backup" && task.RunningSince == nil && task.Last != nil {
+			if task.Name == name && task.RunningSince == nil && task.Last != nil {
 				if task.Last.Error != "" {
 					return final{errors.New(task.Last.Error)}
 				}
