@@ -124,19 +124,26 @@ func runSetup(cmd *cobra.Command, o setup.Options, dryRun, interactive bool) err
 	for _, change := range changes {
 		fmt.Fprintln(list, "  "+change)
 	}
-	if !dryRun {
-		if interactive && len(changes) > 0 && !user.confirm("Apply these changes?", true) {
-			return errSetupCanceled
+	printNotes := func() {
+		for _, note := range plan.Notes {
+			fmt.Fprintln(log, "\n"+note)
 		}
-		if err := plan.Apply(ctx, cmd.OutOrStdout(), log); err != nil {
-			return err
+		if len(plan.Notes) > 0 {
+			fmt.Fprintln(log)
 		}
+		plan.Notes = nil
 	}
-	for _, note := range plan.Notes {
-		fmt.Fprintln(log, "\n"+note)
+	printNotes() // now, because the verification may depend on them, such as on a firewall rule
+	if dryRun {
+		return nil
 	}
-	if !dryRun {
-		fmt.Fprintln(log, "\n"+plan.Result())
+	if interactive && len(changes) > 0 && !user.confirm("Apply these changes?", true) {
+		return errSetupCanceled
 	}
-	return nil
+	err = plan.Apply(ctx, cmd.OutOrStdout(), log)
+	printNotes()
+	if err == nil {
+		fmt.Fprintln(log, plan.Result())
+	}
+	return err
 }

@@ -155,7 +155,12 @@ func (p *Plan) planFirewall(ctx context.Context, ports []string) {
 			command = "firewall-cmd --permanent --add-rich-rule='rule family=ipv4 source address=ADDRESS port port=" +
 				port + " protocol=tcp accept' && firewall-cmd --reload"
 		}
-		p.note("The cluster port stays closed. For each other node, run: %s", command)
+		if p.progress.NewSite {
+			p.note("The cluster port stays closed. For each other node, run: %s", command)
+		} else {
+			p.note("This manager cannot join until the others reach its cluster port, which setup does not open. For "+
+				"each other node, run now: %s", command)
+		}
 	}
 	var ufwRules, firewalldRules []string
 	for _, port := range ports {

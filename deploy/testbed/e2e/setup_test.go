@@ -60,6 +60,7 @@ func TestSetup(t *testing.T) {
 	s.run("sh", "-c", `mkdir -p "${0%/*}"; printf '[Service]\nExecStart=\nExecStart=/bin/false\n' >$0`, broken)
 	_, log := setup(1, flags...)
 	require.Contains(t, log, "kiosc-agent is not ready")
+	require.Contains(t, log, "Keep a copy of /etc/kiosc/passphrase")
 	s.run("rm", broken)
 	password, log := setup(0)
 	require.Regexp(t, `^\S{12,}\n$`, password)
