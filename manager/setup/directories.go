@@ -83,6 +83,7 @@ func (p *Plan) planDirectory(variable, dir string) error {
 	resolved, err := filepath.EvalSymlinks(dir)
 	if err != nil {
 		resolved, err = filepath.EvalSymlinks(filepath.Dir(dir))
+		resolved = filepath.Join(resolved, filepath.Base(dir))
 	}
 	for _, hidden := range m.hidden {
 		if within(dir, hidden) || err == nil && within(resolved, hidden) {
@@ -93,12 +94,14 @@ func (p *Plan) planDirectory(variable, dir string) error {
 	if err != nil && dir != m.backups {
 		return mistake("%s is %s, but its parent directory does not exist. Create or mount it first", variable, dir)
 	}
-	own := func(context.Context) error {
-		if err := os.MkdirAll(dir, 0o755); err != nil {
-			return err
-		}
-		return errors.Join(os.Chown(dir, m.uid, m.gid), os.Chmod(dir, 0o700))
+	if err != nil {
+		resolved = dir
 	}
+	if link := foreignLink(dir); link != "" {
+		return mistake("%s is %s, but the symbolic link %s does not belong to root. Specify the directory itself",
+			variable, dir, link)
+	}
+	own := func(context.Context) error { return m.giveDirectory(resolved) }
 	entries, err := os.ReadDir(dir)
 	if errors.Is(err, os.ErrNotExist) {
 		p.add("Create "+dir+" (kiosc:kiosc, 0700)", own)
@@ -117,4 +120,36 @@ func (p *Plan) planDirectory(variable, dir string) error {
 	}
 	p.add("Give "+dir+" to kiosc:kiosc, with the mode 0700", own)
 	return nil
+}
+
+// foreignLink returns a symbolic link in a path with which another user could redirect root, or "".
+func foreignLink(path string) string {
+	for ; len(path) > 1; path = filepath.Dir(path) {
+		info, err := os.Lstat(path)
+		if err == nil && info.Mode()&os.ModeSymlink != 0 && info.Sys().(*syscall.Stat_t).Uid != 0 {
+			return path
+		}
+	}
+	return ""
+}
+
+// giveDirectory creates a directory for the manager. Its path must have no symbolic links, because the manager may own
+// a parent, and replace a part of the path after the plan was made.
+func (m *Machine) giveDirectory(dir string) error {
+	if err := os.MkdirAll(dir, 0o755); err != nil {
+		return err
+	}
+	f, err := os.OpenFile(dir, os.O_RDONLY|syscall.O_DIRECTORY, 0)
+	if err != nil {
+		return err
+	}
+	defer f.Close()
+	opened, err := os.Readlink(fmt.Sprint("/proc/self/fd/", f.Fd()))
+	if err != nil {
+		return err
+	}
+	if opened != dir {
+		return fmt.Errorf("%s now leads to %s", dir, opened)
+	}
+	return errors.Join(f.Chown(m.uid, m.gid), f.Chmod(0o700))
 }

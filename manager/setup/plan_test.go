@@ -202,6 +202,21 @@ func TestPlan_RejectsMistakes(t *testing.T) {
 	m.refuses(m.site(), "restore a backup")
 }
 
+func TestPlan_FollowsNoLinksOfOtherUsers(t *testing.T) {
+	m := newMachine(t)
+	o, other := m.site(), m.dir+"/other"
+	require.NoError(t, os.Mkdir(other, 0o755))
+	require.NoError(t, os.Chmod(other, 0o755))
+	p, _ := m.plan(o)
+	require.NoError(t, os.Symlink(other, m.backups))
+	if os.Getuid() == 0 {
+		require.NoError(t, os.Lchown(m.backups, 65534, -1))
+	}
+	require.ErrorContains(t, runSteps(t.Context(), p.steps), "now leads to")
+	requireMode(t, other, 0o755)
+	m.refuses(o, "does not belong to root")
+}
+
 func TestPlan_ContinuesAnUnfinishedRun(t *testing.T) {
 	m := newMachine(t)
 	o := m.site()
