@@ -140,6 +140,9 @@ func (p *Plan) chooseRoles(given map[string]string, o Options) error {
 		return mistake("kiosc-manager is enabled, but %s has no site. If its disk is not mounted, mount it; if the "+
 			"data is lost, restore a backup (docs/backups.md). To create an empty site instead, first run: "+
 			"systemctl disable --now kiosc-manager", manager.before.DataDir)
+	case manager.active:
+		return mistake("kiosc-manager is running, but %s has no site. If it gets its settings elsewhere, move them "+
+			"to %s. Otherwise, first run: systemctl stop kiosc-manager", manager.before.DataDir, manager.env.path)
 	case agent.member || agent.New || agent.enabled:
 		p.manager = nil
 		return agentOnly(o)

@@ -198,6 +198,8 @@ func TestPlan_RejectsMistakes(t *testing.T) {
 	m.refuses(m.site(), "--no-agent")
 	m.plan(Options{Settings: m.site().Settings, NoAgent: true})
 
+	m.setUnit("ActiveState", "active")
+	m.refuses(m.site(), "settings elsewhere")
 	m.setUnit("UnitFileState", "enabled")
 	m.refuses(m.site(), "restore a backup")
 }
