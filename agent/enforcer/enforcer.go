@@ -186,6 +186,7 @@ func (e *Enforcer) Run(ctx context.Context, every time.Duration) {
 	tick := time.NewTicker(every)
 	defer tick.Stop()
 	leased, pause := e.leased, (<-chan time.Time)(nil)
+	unreadable := e.reloadUpstream(nil)
 	for {
 		select {
 		case <-leased:
@@ -196,7 +197,7 @@ func (e *Enforcer) Run(ctx context.Context, every time.Duration) {
 		case <-pause:
 			leased = e.leased
 		case <-tick.C:
-			e.upstream.Store(readUpstream(e.cfg.ResolvConf))
+			unreadable = e.reloadUpstream(unreadable)
 			e.resync(true)
 		case <-e.damaged:
 			e.resync(true)
@@ -308,7 +309,7 @@ func (e *Enforcer) sync(check func(project string) bool) map[string]error {
 	for _, n := range e.networks {
 		err := e.syncNetwork(n, check(n.Project))
 		if g := e.guard(n.Bridge); g != nil {
-			deaf = cmp.Or(deaf, g.startResolver())
+			deaf = cmp.Or(deaf, g.startResolver(), e.upstream.Load().err)
 		}
 		failed[n.Project] = cmp.Or(bypassed, n.Mismatch, err)
 		if err != nil && firewall.Gone(n.Bridge) {
