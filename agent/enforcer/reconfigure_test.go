@@ -167,6 +167,22 @@ func TestCopies_FollowTheRules(t *testing.T) {
 	}
 }
 
+func TestCopies_FollowTheRulesAfterADuplicateJump(t *testing.T) {
+	h := onHost(t)
+	if h == nil {
+		return
+	}
+	const duplicate = "iptables -w 5 -t mangle -A FORWARD -i br-+ -j KIOSC-node-FW"
+	h.protectHost()
+	h.shell(duplicate + "; " + duplicate)
+	require.NoError(t, h.cfg.Firewall.Apply(t.Context(), firewall.Rules{Networks: []firewall.Network{network.Network}}))
+	require.True(t, h.reaches(manager+":443"), "the address is no longer protected")
+
+	h.shell(duplicate)
+	require.NoError(t, h.cfg.Firewall.Apply(t.Context(), firewall.Rules{}))
+	require.NotContains(t, h.shell("iptables -w 5 -t mangle -S"), "KIOSC-")
+}
+
 func TestUpgrade_ReplacesTheRoutingRulesWithoutAGap(t *testing.T) {
 	h := onHost(t)
 	if h == nil {

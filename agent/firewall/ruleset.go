@@ -95,8 +95,10 @@ func (r *ruleset) replace(ctx context.Context, write func(w io.Writer, prefix st
 		fmt.Fprintf(&change, ":%s%s - [0:0]\n", r.prefix, suffix) // creates or flushes the chain
 	}
 	for _, jump := range r.jumpRules(r.prefix) {
-		if !slices.Contains(now, "-A "+jump) {
+		if i := slices.Index(own, jump); i < 0 {
 			fmt.Fprintf(&change, "-I %s\n", jump)
+		} else if slices.Contains(own[i+1:], jump) { // from a restore of saved rules; it would keep the copy outdated
+			fmt.Fprintf(&change, "%s-I %s\n", deleteJumps(now, jump), jump)
 		}
 	}
 	if err := r.commit(ctx, change.String()+rules.String()); err != nil {
@@ -167,9 +169,7 @@ func (l layout) jumpRules(prefix string) (rules []string) {
 func (l layout) removal(now []string, prefix string) string {
 	var change strings.Builder
 	for _, jump := range l.jumpRules(prefix) {
-		if slices.Contains(now, "-A "+jump) {
-			fmt.Fprintf(&change, "-D %s\n", jump)
-		}
+		change.WriteString(deleteJumps(now, jump))
 	}
 	for _, do := range []string{"F", "X"} {
 		for _, suffix := range l.chains {
@@ -179,6 +179,16 @@ func (l layout) removal(now []string, prefix string) string {
 		}
 	}
 	return change.String()
+}
+
+// deleteJumps returns the commands that delete each occurrence of a jump from the table now.
+func deleteJumps(now []string, jump string) (commands string) {
+	for _, line := range now {
+		if line == "-A "+jump {
+			commands += "-D " + jump + "\n"
+		}
+	}
+	return commands
 }
 
 // abandoned lists the prefixes of other nodes whose bridges are all gone.
