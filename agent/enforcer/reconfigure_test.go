@@ -304,6 +304,26 @@ func TestProbe_NamesTheCommandsThatOpenThePorts(t *testing.T) {
 	require.Empty(t, h.probe(), "a bridge without containers")
 }
 
+func TestProbe_IgnoresOtherAgents(t *testing.T) {
+	h := onHost(t)
+	if h == nil {
+		return
+	}
+	var probing sync.WaitGroup
+	for _, node := range []string{"one", "two", "three"} {
+		probing.Go(func() {
+			for range 3 {
+				blocked, err := firewall.New(node).Probe(t.Context(), network.Network, network.Subnet,
+					[]firewall.HostPort{{Protocol: "udp", Number: firewall.ResolverPort}})
+				if err != nil || len(blocked) > 0 {
+					t.Errorf("agent %s: blocked %v, error %v", node, blocked, err)
+				}
+			}
+		})
+	}
+	probing.Wait()
+}
+
 func TestBrokenNetwork_AffectsOnlyItsProject(t *testing.T) {
 	h := onHost(t)
 	if h == nil {

@@ -21,8 +21,8 @@ import (
 )
 
 const (
-	// probeSource is the source port of probes, above the range that Linux assigns.
-	probeSource = 61953
+	// firstProbeSource is the lowest source port of probes, above the range that Linux assigns.
+	firstProbeSource = 61000
 	// A port counts as blocked after probeLosses packets. The kernel takes up to a second to activate an interface.
 	probeLosses, probeAttempts, probePause = 3, 100, 30 * time.Millisecond
 	sentChain, beforeChain, afterChain     = "sent", "before", "after"
@@ -48,13 +48,16 @@ func (g *Firewall) Probe(ctx context.Context, n Network, subnet netip.Prefix, po
 	if n.Bridge == "" && hasTable("firewalld") {
 		return nil, nil // only the bridges that Docker creates are in its zone
 	}
-	id := fmt.Sprintf("%08x", crc32.ChecksumIEEE([]byte(g.host.prefix)))
+	sum := crc32.ChecksumIEEE([]byte(g.host.prefix))
+	id := fmt.Sprintf("%08x", sum)
 	p := probe{
 		table: &nftables.Table{Family: nftables.TableFamilyIPv4, Name: tablePrefix + "probe-" + id},
 		link:  &netlink.Veth{LinkAttrs: netlink.NewLinkAttrs(), PeerName: "vethk" + id + "b"},
 		from:  LastAddr(subnet).Prev(),
 		to:    n.Gateway.Addr(),
 		ports: ports,
+		// Agents that share a host must not count and drop each other's packets.
+		source: uint16(firstProbeSource + sum%(math.MaxUint16-firstProbeSource)),
 	}
 	p.link.Name = "vethk" + id + "a"
 	p.remove() // left by a crash
@@ -79,6 +82,7 @@ type probe struct {
 	table    *nftables.Table
 	link     *netlink.Veth
 	from, to netip.Addr
+	source   uint16
 	ports    []HostPort
 }
 
@@ -134,7 +138,7 @@ func (p *probe) writeCounters() error {
 	conn := nft()
 	conn.AddTable(p.table)
 	ours := rule{&expr.Payload{DestRegister: 1, Base: expr.PayloadBaseNetworkHeader, Offset: 12, Len: net.IPv4len},
-		equals(p.from.AsSlice()...), transportHeader(0, 2), equals(portBytes(probeSource)...)}
+		equals(p.from.AsSlice()...), transportHeader(0, 2), equals(portBytes(p.source)...)}
 	add := func(name string, hook *nftables.ChainHook, priority nftables.ChainPriority, action ...expr.Any) {
 		chain := conn.AddChain(&nftables.Chain{Table: p.table, Name: name, Type: nftables.ChainTypeFilter,
 			Hooknum: hook, Priority: &priority})
@@ -188,7 +192,7 @@ func (p *probe) send(port HostPort) error {
 	to := &unix.SockaddrInet4{Addr: p.to.As4(), Port: int(port.Number)}
 	if err := cmp.Or(unix.BindToDevice(fd, p.link.Name), unix.SetsockoptInt(fd, unix.SOL_IP, unix.IP_TRANSPARENT, 1),
 		unix.SetsockoptInt(fd, unix.SOL_SOCKET, unix.SO_REUSEADDR, 1),
-		unix.Bind(fd, &unix.SockaddrInet4{Addr: p.from.As4(), Port: probeSource})); err != nil {
+		unix.Bind(fd, &unix.SockaddrInet4{Addr: p.from.As4(), Port: int(p.source)})); err != nil {
 		return err
 	}
 	if kind == unix.SOCK_DGRAM {
