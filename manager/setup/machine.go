@@ -66,8 +66,12 @@ func Local(ctx context.Context) (*Machine, error) {
 func runCommand(ctx context.Context, name string, args ...string) (string, error) {
 	ctx, cancel := context.WithTimeout(ctx, commandTimeout)
 	defer cancel()
+	// After a plain "su" or in a cron job, PATH lacks the directory of iptables and ufw.
+	if _, err := exec.LookPath(name); err != nil && !filepath.IsAbs(name) {
+		name = "/usr/sbin/" + name
+	}
 	cmd := exec.CommandContext(ctx, name, args...)
-	cmd.Env = []string{"PATH=" + os.Getenv("PATH"), "LC_ALL=C"}
+	cmd.Env = []string{"PATH=" + os.Getenv("PATH") + ":/usr/sbin", "LC_ALL=C"}
 	cmd.WaitDelay = time.Second
 	raw, err := cmd.CombinedOutput()
 	out := strings.TrimSpace(string(raw))
