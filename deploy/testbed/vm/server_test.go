@@ -54,7 +54,9 @@ func TestServer(t *testing.T) {
 	t.Run("OutOfMemory", func(t *testing.T) { s.testOutOfMemory(t, project) })
 	t.Run("Egress", s.testEgress)
 	t.Run("PowerCut", func(t *testing.T) { s.testPowerCut(t, project, notes) })
-	t.Run("Join", func(t *testing.T) { s.testJoin(t, newGuest(t, "host-2", 2, [2]string{lan[1], lan[0]}, p.dir)) })
+	t.Run("Join", func(t *testing.T) {
+		s.testJoin(t, newGuest(t, "host-2", 2, [2]string{lan[1], lan[0]}, p.dir), setup)
+	})
 }
 
 func (s *site) testDoctor(t *testing.T) {
@@ -109,8 +111,9 @@ func (s *site) testFailedStart(t *testing.T) {
 	require.Contains(t, s.warnings(t, cursor), "KIOSC_LABEL")
 }
 
-func (s *site) testJoin(t *testing.T, host *guest) {
+func (s *site) testJoin(t *testing.T, host *guest, setup string) {
 	host.run(t, manual(t, "install.md", "apt install"))
+	host.run(t, "ufw allow 22/tcp; ufw allow 7443/tcp; ufw --force enable")
 	s.setClock(t)
 	host.setClock(t)
 	token := s.run(t, manual(t, "install.md", "kiosc join-token agent"))
@@ -121,8 +124,10 @@ func (s *site) testJoin(t *testing.T, host *guest) {
 
 	host.run(t, `docker import -c 'ENTRYPOINT ["/app"]' app.tar kiosc-test/app:1`)
 	s.awaitApp(t, s.startApp(t, "Lab", "Remote", "app", "--constraints 'node.name == host-2'"))
-	require.Empty(t, host.warnings(t, ""))
+	require.Empty(t, host.warnings(t, ""), "setup has opened the apps' ports in ufw")
 
+	s.setClock(t)
+	host.setClock(t)
 	host.run(t, "date --set '+3 minutes'")
 	eventually(t, func() error {
 		failed, _ := s.failedChecks(t)
@@ -131,4 +136,13 @@ func (s *site) testJoin(t *testing.T, host *guest) {
 		}
 		return nil
 	})
+
+	s.setClock(t)
+	host.setClock(t)
+	host.run(t, "umask 077; echo '"+s.run(t, "cat /etc/kiosc/passphrase")+"' >passphrase")
+	host.run(t, setup+" --passphrase-file passphrase --backups-dir /var/backups/kiosc --join m1.example.org:7443 "+
+		"--token "+s.run(t, "kiosc join-token manager"))
+	require.Contains(t, host.run(t, "kiosc project ls"), "Lab")
+	failed, _ := s.failedChecks(t)
+	require.NotContains(t, codes(failed), "settings-differ")
 }
