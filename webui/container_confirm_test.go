@@ -47,6 +47,7 @@ var unasked = map[string]string{
 
 	"/volumes/import/{{.Path}}":                 "has a checkbox that confirms it",
 	"/volumes/snapshot/{{.Path}}":               "changes no data",
+	"admin_overview.html Reopen":                "accepting the risk again undoes it",
 	"ask.html ":                                 "is the answer to a question",
 	"files.html Upload":                         "a deletion undoes it",
 	"folder_delete.html Delete":                 "is the answer to a question",
