@@ -97,6 +97,9 @@ func (g *generator) command() (Command, []byte) {
 	c := row.new()
 	g.awkward = g.oneIn(5)
 	g.fill(reflect.ValueOf(c).Elem(), "", "")
+	if move, ok := c.(*ReplicaMoveRequested); ok && len(g.favored) > 0 && !g.awkward {
+		c = g.prepareMove(move)
+	}
 	if LevelOf(c) > g.tx.FeatureLevel() {
 		return nil, nil
 	}

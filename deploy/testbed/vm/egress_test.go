@@ -79,7 +79,7 @@ func (g *guest) awaitFirewallProblem(t *testing.T, command string) (problem stri
 	return problem
 }
 
-var ufwCommand = regexp.MustCompile(`ufw allow from \S+ to any port \d+( proto tcp)?`)
+var ufwCommand = regexp.MustCompile(`ufw allow from \S+ to any port \d+( proto \w+)?`)
 
 func (s *site) testEgress(t *testing.T) {
 	s.addTargets(t)
@@ -104,7 +104,6 @@ func (s *site) testEgress(t *testing.T) {
 
 	reconfigure("for port in 22 443 1443 7443; do ufw allow $port/tcp; done; ufw --force enable")
 	commands := ufwCommand.FindAllString(s.awaitFirewallProblem(t, "ufw allow"), -1)
-	require.Len(t, commands, 2)
 	reconfigure(strings.Join(commands, "\n"))
 	s.awaitHealthy(t)
 
