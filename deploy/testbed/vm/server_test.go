@@ -131,7 +131,7 @@ func (s *site) testJoin(t *testing.T, host *guest, setup string) {
 	host.run(t, "date --set '+3 minutes'")
 	eventually(t, func() error {
 		failed, _ := s.failedChecks(t)
-		if !slices.Contains(codes(failed), "clock") {
+		if !slices.ContainsFunc(failed, func(c check) bool { return c.Code == "clock" && c.Status == "failed" }) {
 			return errors.New("doctor does not report the host's clock")
 		}
 		return nil
