@@ -7,14 +7,17 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"net"
 	"net/http"
 	"slices"
+	"strconv"
 	"strings"
 
 	"kiosc/cluster/egress"
 	"kiosc/cluster/pki"
 	"kiosc/manager/client"
 	"kiosc/manager/web/acme"
+	"kiosc/proxy"
 )
 
 // verify checks that a site with a running manager works.
@@ -96,14 +99,20 @@ func (p *Plan) checkNodes(ctx context.Context, admin *client.Client) error {
 	return nil
 }
 
+// storeAttempts allows for a manager that has just started. A wrong key or bucket must not use up the whole patience.
+const storeAttempts = 20
+
 // verifyStore returns a check that starts a verification, and then follows it.
 func verifyStore(admin *client.Client) func(context.Context) error {
-	var id string
+	id, failures := "", 0
 	return func(ctx context.Context) error {
 		if id == "" {
 			status, err := admin.Store(ctx)
 			if err == nil && !status.Available {
 				err = errors.New(strings.Join(status.Problems, " "))
+				if failures++; failures == storeAttempts {
+					return final{err}
+				}
 			}
 			if err != nil {
 				return err
@@ -173,12 +182,28 @@ func (p *Plan) Result() string {
 		return "This Docker host is ready. To check the site, run \"kiosc doctor\" on a manager."
 	}
 	cfg := p.manager.after.Manager
-	where := "on " + cfg.Listen
+	where, advice := "on "+cfg.Listen, ""
 	if site := cfg.Web.Site; site != nil && len(cfg.Web.TrustedProxies) > 0 {
-		where += ", to which your reverse proxy must forward " + site.String() + " and the apps' origin"
+		where = "behind a reverse proxy"
+		advice = fmt.Sprintf("The proxy must forward %s and, for apps, %s to %s.\nFor example configurations, see "+
+			"docs/install.md#reverse-proxy.\n", site, p.appsOrigin(), cfg.Listen)
 	} else if site != nil {
 		where = "at " + site.String()
 	}
-	return fmt.Sprintf("Kiosc is running %s. It listens on %s.\nTo check the site, run: kiosc doctor", where,
-		strings.Join(webAddresses(p.manager.after), " and "))
+	return fmt.Sprintf("Kiosc is running %s. It listens on %s.\n%sTo check the site, run: kiosc doctor", where,
+		strings.Join(webAddresses(p.manager.after), " and "), advice)
+}
+
+// appsOrigin is where browsers open the apps of a site with a URL.
+func (p *Plan) appsOrigin() string {
+	web := p.manager.after.Manager.Web
+	switch {
+	case web.Apps != nil:
+		return "*." + p.manager.env.values["KIOSC_APP_DOMAIN"]
+	case web.AppURL != nil:
+		return web.AppURL.String()
+	}
+	origin := *web.Site
+	origin.Host = net.JoinHostPort(origin.Hostname(), strconv.Itoa(proxy.SecondPort(proxy.PortOf(web.Site))))
+	return origin.String()
 }

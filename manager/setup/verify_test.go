@@ -42,3 +42,22 @@ func TestObtainCertificate_AsksTheCAAndReportsItsResponse(t *testing.T) {
 	require.EqualError(t, await(t.Context(), "no certificate", check), "no certificate: no such DNS record")
 	require.EqualValues(t, 2, runs.Load())
 }
+
+func TestVerifyStore_GivesUpOnAStoreThatStaysUnavailable(t *testing.T) {
+	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+		w.Header().Set("Content-Type", "application/json")
+		_ = json.NewEncoder(w).Encode(client.StoreStatus{Problems: []string{"wrong key"}})
+	}))
+	defer server.Close()
+	admin, err := client.New(client.Config{URL: server.URL, Token: "token"})
+	require.NoError(t, err)
+	defer admin.Close()
+
+	check := verifyStore(admin)
+	for range storeAttempts - 1 {
+		require.NotErrorAs(t, check(t.Context()), new(final))
+	}
+	err = check(t.Context())
+	require.ErrorAs(t, err, new(final))
+	require.EqualError(t, err, "wrong key")
+}
