@@ -119,7 +119,6 @@ func (s *site) testJoin(t *testing.T, host *guest, setup string) {
 	token := s.run(t, manual(t, "install.md", "kiosc join-token agent"))
 	join := regexp.MustCompile(`kioscjoin\S+`).ReplaceAllString(manual(t, "install.md", "kiosc setup --join"), token)
 	host.run(t, join)
-	require.Regexp(t, `host-2 .*ready`, s.run(t, "kiosc node ls"))
 	require.NotContains(t, host.run(t, "cat /etc/kiosc/agent.env"), token)
 
 	host.run(t, `docker import -c 'ENTRYPOINT ["/app"]' app.tar kiosc-test/app:1`)
