@@ -54,7 +54,8 @@ func TestNotifier(t *testing.T) {
 				}
 			}
 			status := func() (string, bool) { return c.status, c.blocked }
-			if c.startWait < 0 {
+			waits := c.startWait > 0 && c.peerWait > 0
+			if !waits { // the first round already sends READY=1
 				n.follow(status)
 			}
 			stopping := make(chan struct{})
@@ -63,7 +64,7 @@ func TestNotifier(t *testing.T) {
 			defer running.Wait()
 			defer cancel()
 			running.Go(func() { n.run(ctx, stopping) })
-			if c.startWait > 0 && c.peerWait > 0 {
+			if waits {
 				require.Equal(t, "STATUS=Starting\n", until("EXTEND_TIMEOUT_USEC=90000000"))
 			}
 			n.follow(status)
