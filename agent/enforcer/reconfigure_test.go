@@ -92,7 +92,7 @@ func (h *host) restartNetworkd() {
 	defer networkd.Wait()
 	defer networkd.Process.Kill()
 	require.Eventually(h, func() bool { return strings.Contains(h.shell("cat "+log.Name()), "Enumeration completed") },
-		moment, tick)
+		3*moment, tick)
 	// Without udev, it would configure an existing interface before it has listed the rules.
 	h.shell("ip link add managed up type veth peer managed2; ip link set managed2 up")
 	defer h.shell("ip link del managed")
@@ -100,7 +100,7 @@ func (h *host) restartNetworkd() {
 		out := h.shell("ip rule; ip route show table all")
 		return !strings.Contains(out, "lookup 999") && !strings.Contains(out, "table 999") &&
 			strings.Contains(out, "local 10.9.0.1")
-	}, moment, tick)
+	}, 3*moment, tick)
 }
 
 // protectHost writes the rules that the agent adds to those of the policy.

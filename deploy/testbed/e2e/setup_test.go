@@ -6,6 +6,7 @@ import (
 	"net/url"
 	"os"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"testing"
 
@@ -13,6 +14,9 @@ import (
 
 	"kiosc/proxy"
 )
+
+// noNightlyBackup keeps the time of day from adding a backup.
+const noNightlyBackup = "KIOSC_TASK_SCHEDULE=backup=off"
 
 // TestSetup turns an installed package into a site, and runs setup again in the ways that an administrator would.
 func TestSetup(t *testing.T) {
@@ -42,7 +46,7 @@ func TestSetup(t *testing.T) {
 		return []string{"--tls-cert", "/etc/kiosc/" + name + "/web.crt", "--tls-key", "/etc/kiosc/" + name + "/web.key"}
 	}
 	flags := append(certificate("first"), "--url", site, "--store", "/srv/kiosc store")
-	s.run("sh", "-c", "echo KIOSC_SHUTDOWN_DELAY=0s >>/etc/kiosc/manager.env")
+	s.run("sh", "-c", "(echo KIOSC_SHUTDOWN_DELAY=0s; echo "+noNightlyBackup+") >>/etc/kiosc/manager.env")
 
 	before := state()
 	setup(2)
@@ -101,7 +105,9 @@ func TestSetup(t *testing.T) {
 	token := s.run("kiosc", "join-token", "agent", "--rotate")
 	setup(1, append(join, revoked)...)
 	setup(0, append(join, token)...)
-	require.Regexp(t, `host-2 .*ready`, s.run("kiosc", "node", "ls"))
+	s.wait("the manager counts the new host as ready", func() bool {
+		return regexp.MustCompile(`host-2 .*ready`).MatchString(s.run("kiosc", "node", "ls"))
+	})
 	require.NotContains(t, s.run("cat", "/etc/kiosc/agent.env"), "TOKEN")
 
 	// A lost data directory never becomes an empty site.

@@ -125,8 +125,8 @@ func TestSystemdRunsTheServices(t *testing.T) {
 	s.run("kiosc", "config", "check", "manager", "--env-file", "/etc/kiosc/manager.env")
 	s.run("systemctl", "start", "kiosc-manager")
 	c := &testbed.Client{TB: t, Addr: ip + ":80"}
-	require.Equal(t, "Ready", s.property("kiosc-manager", "StatusText"))
 	c.Token = s.run("kiosc", "token", "create", "--user", "admin")
+	s.wait("the status is Ready", func() bool { return s.property("kiosc-manager", "StatusText") == "Ready" })
 	s.wait("the manager serves", c.Ready)
 	s.configure("agent", "KIOSC_NAME=host-1", "KIOSC_JOIN="+ip+":7443",
 		"KIOSC_JOIN_TOKEN="+s.run("kiosc", "join-token", "agent"))

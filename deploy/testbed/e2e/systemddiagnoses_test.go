@@ -36,6 +36,7 @@ func (s *services) diagnosesInTheSandbox(c *testbed.Client) {
 	// To Docker, this exit looks like an out-of-memory kill whose event was lost.
 	s.run("kiosc", "container", "update", id, "--container-port", "8080", "--wait")
 	_, body := c.Request(http.MethodPost, "/containers/proxy/"+id+"/die", nil)
-	require.Contains(s, string(body), "It stopped while handling the request")
+	// The kernel may close the connection before the listener, so the manager's next one can still be accepted.
+	require.Regexp(s, "It stopped while handling the request|Check its log for a crash", string(body))
 	c.WaitLog(moment, id, "probably because it ran out of memory")
 }

@@ -14,10 +14,10 @@ import (
 	"kiosc/deploy/testbed"
 )
 
-// falseAlarms are warnings that a healthy site must never log. Others, such as timeouts, are legitimate on an
-// overloaded machine.
-var falseAlarms = regexp.MustCompile(`no password yet|rejected an agent.*(closed|disconnected)|raft: |` +
-	`Docker host is ready|context canceled|cannot notify systemd|backup directory|cluster port|level=(INFO|DEBUG)`)
+// falseAlarms are warnings that a healthy site must never log. Others are legitimate here: timeouts on an
+// overloaded machine, and work or handshakes that another node's restart interrupts.
+var falseAlarms = regexp.MustCompile(`no password yet|raft: |Docker host is ready|cannot notify systemd|` +
+	`backup directory|cluster port|level=(INFO|DEBUG)`)
 
 // TestSystemdChecksAccessAndLogsPriorities follows the advice of "config check" until a site runs, and reads its
 // warnings from a real journal.
@@ -49,7 +49,7 @@ func TestSystemdChecksAccessAndLogsPriorities(t *testing.T) {
 	configured := []string{"KIOSC_BOOTSTRAP=true", "KIOSC_LISTEN=" + ip + ":80", "KIOSC_CLUSTER_LISTEN=0.0.0.0:7443",
 		"KIOSC_ADVERTISE=" + ip + ":7443", "KIOSC_SHUTDOWN_DELAY=0s", "KIOSC_DOCKER_ACTION_MIN_DELAY=0",
 		"KIOSC_BACKUPS_PASSPHRASE_FILE=/etc/kiosc/passphrase", "KIOSC_BACKUPS_DIR=/srv/backups",
-		"KIOSC_STORE=/srv/store"}
+		"KIOSC_STORE=/srv/store", noNightlyBackup}
 
 	s.configure("manager", append(configured, "KIOSC_ADMIN_PASSWORD_FILE=/root/password",
 		"KIOSC_BROWSER=/etc/kiosc/passphrase")...)
@@ -89,6 +89,7 @@ func TestSystemdChecksAccessAndLogsPriorities(t *testing.T) {
 	s.run("bash", "-c", "exec 3<>/dev/tcp/127.0.0.1/7443; echo scan >&3")
 	s.run("kiosc", "volume", "snapshot", c.Project(), "data")
 	s.run("kiosc", "task", "run", "backup")
+	require.NotRegexp(t, `rejected an agent.*(closed|disconnected)`, warnings(), "it knows two addresses")
 	for _, units := range [][]string{{manager}, {agent}, {manager, agent}} {
 		s.run(append([]string{"systemctl", "restart"}, units...)...)
 		s.wait("the agent is connected", func() bool {
