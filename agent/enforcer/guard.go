@@ -108,6 +108,7 @@ func (g *guard) enforce() (restored bool, err error) {
 	if g.expected {
 		intact, err := g.kernel.Intact(grants)
 		if intact && !g.stale {
+			g.kernel.RetryCopy(g.granted)
 			return false, nil
 		}
 		restored = !intact && err == nil

@@ -20,6 +20,8 @@ const (
 	tableOwner = 2
 	// tableAttribute names the table in the messages about tables, chains, rules, sets and their elements.
 	tableAttribute = 1
+	// retryPause spaces out the attempts at a missing copy, because a failure can itself cause the next check.
+	retryPause = 10 * time.Second
 )
 
 var (
@@ -36,6 +38,8 @@ type copies struct {
 	conn *netlink.Conn
 	// state has nil for each table that is up to date, and otherwise the reason.
 	state map[nftables.Table]error
+	// retried has the time of the last retry of each missing copy.
+	retried map[nftables.Table]time.Time
 }
 
 // original selects the rules to copy.
@@ -89,11 +93,23 @@ func (c *copies) outdated(table nftables.Table) bool {
 	return c.state[table] == errOutdated
 }
 
-func (c *copies) has(table nftables.Table) bool {
+// due reports whether to write a copy although its original is unchanged.
+func (c *copies) due(table nftables.Table) bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	_, known := c.state[table]
-	return known
+	err, known := c.state[table]
+	if !known || err == errOutdated {
+		return true
+	}
+	unsupported := errors.Is(err, unix.EOPNOTSUPP) || errors.Is(err, unix.EINVAL) // the kernel lacks tableOwner
+	if err == nil || unsupported || time.Since(c.retried[table]) < retryPause {
+		return false
+	}
+	if c.retried == nil {
+		c.retried = make(map[nftables.Table]time.Time)
+	}
+	c.retried[table] = time.Now()
+	return true
 }
 
 func (c *copies) remove(table nftables.Table) {
@@ -102,15 +118,16 @@ func (c *copies) remove(table nftables.Table) {
 	if _, known := c.state[table]; known {
 		_ = c.commit(deletion(table)) // as in note
 		delete(c.state, table)
+		delete(c.retried, table)
 	}
 }
 
-// Unguarded returns why some of the rules have no copy, or nil.
+// Unguarded returns why some of the rules have no current copy, or nil.
 func (g *Firewall) Unguarded() error {
 	g.copies.mu.Lock()
 	defer g.copies.mu.Unlock()
 	for _, err := range g.copies.state {
-		if err != nil && err != errOutdated {
+		if err != nil {
 			return err
 		}
 	}
@@ -124,7 +141,7 @@ func (g *Firewall) Release() {
 	if g.copies.conn != nil {
 		g.copies.conn.Close()
 	}
-	g.copies.conn, g.copies.state = nil, nil
+	g.copies.conn, g.copies.state, g.copies.retried = nil, nil, nil
 }
 
 // commit sends one transaction. The kernel has queued all responses when the write returns: errors, if any, and then

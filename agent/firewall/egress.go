@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
+	"maps"
 	"net"
 	"net/netip"
 	"os"
@@ -59,6 +60,13 @@ func (e *Egress) Add(grants []Grant) error {
 	}
 	e.Firewall.copies.add(copyOf(e.Bridge), e.sets(grants))
 	return explain(allowRoutes(e.Bridge, prefixesOf(grants)))
+}
+
+// RetryCopy writes the copy of an intact table if it is missing. It takes the grants of Write and Add.
+func (e *Egress) RetryCopy(granted map[Grant]bool) {
+	if e.Firewall.copies.due(copyOf(e.Bridge)) {
+		e.copyTable(slices.Collect(maps.Keys(granted)))
+	}
 }
 
 // Intact reports whether the kernel has all the rules, and refuses to route a packet that the policy does not allow.

@@ -83,7 +83,7 @@ func (r *ruleset) replace(ctx context.Context, write func(w io.Writer, prefix st
 	write(&rules, r.prefix)
 	own := r.ownIn(now)
 	if rules.String() == r.written && slices.Equal(own, r.listed) {
-		if table := r.copyTable(); !r.copies.has(table) || r.copies.outdated(table) {
+		if r.copies.due(r.copyTable()) {
 			r.copy()
 		}
 		return nil
