@@ -61,7 +61,7 @@ func (p *Plan) Apply(ctx context.Context, out, log io.Writer) error {
 }
 
 func (p *Plan) apply(ctx context.Context, out, log io.Writer) error {
-	if err := runSteps(ctx, p.steps); err != nil {
+	if err := runSteps(ctx, p.steps); err != nil || p.renewal && !p.manager.active {
 		return err
 	}
 	if p.manager == nil {
@@ -141,7 +141,7 @@ func (p *Plan) start(ctx context.Context, log io.Writer, n *node, ready func(con
 			p.note("Remove %s from %s. Only the first start needs it.", name, n.env.path)
 		}
 	}
-	if err := n.env.save(); err != nil || n.enabled {
+	if err := n.env.save(); err != nil || n.enabled || p.renewal {
 		return err
 	}
 	return m.systemctl(ctx, "enable", n.unit())

@@ -35,6 +35,8 @@ type Plan struct {
 	progress       progress
 	resumed        bool
 	manager, agent *node // nil if the plan does not cover it
+	// renewal is set if the run only replaces the certificate, and so starts and enables nothing.
+	renewal bool
 	// steps prepare the machine before any service starts.
 	steps         []step
 	policyChanges []step
@@ -88,7 +90,26 @@ func (m *Machine) Plan(ctx context.Context, o Options) (_ *Plan, err error) {
 	if err := p.planPorts(ctx); err != nil {
 		return nil, err
 	}
-	return p, p.planPolicies(ctx, o.Policies)
+	err = p.planPolicies(ctx, o.Policies)
+	p.planRenewal(o)
+	return p, err
+}
+
+// planRenewal keeps an unattended run, such as certbot's hook, from undoing an administrator's "systemctl stop".
+func (p *Plan) planRenewal(o Options) {
+	p.renewal = p.manager != nil && o.Settings["KIOSC_TLS_CERT"] != "" && !p.progress.NewSite && !p.progress.Backup &&
+		p.progress.Policies.empty() && !slices.ContainsFunc(p.nodes(), (*node).mustRestart)
+	if !p.renewal {
+		return
+	}
+	for _, n := range p.nodes() {
+		if !n.active {
+			p.note("%s is stopped, and was not started. To start it, run: systemctl start %[1]s", n.unit())
+		}
+	}
+	if p.agent != nil && !p.agent.active {
+		p.agent = nil
+	}
 }
 
 var fromEnvironment = strings.Fields("EMAIL_URL EMAIL_SENDER KIOSC_EMAIL_CA_FILE KIOSC_ACME_CA_FILE " +
@@ -319,6 +340,9 @@ func (p *Plan) Changes() (list []string) {
 				text += ", for the first start only"
 			}
 			list = append(list, text)
+		}
+		if p.renewal {
+			continue
 		}
 		if !n.enabled {
 			list = append(list, "Enable "+n.unit())

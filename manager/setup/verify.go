@@ -181,6 +181,9 @@ func (p *Plan) Result() string {
 	if p.manager == nil {
 		return "This Docker host is ready. To check the site, run \"kiosc doctor\" on a manager."
 	}
+	if p.renewal && !p.manager.active {
+		return "The certificate is installed. Kiosc is stopped, and uses it after the next start."
+	}
 	cfg := p.manager.after.Manager
 	where, advice := "on "+cfg.Listen, ""
 	if site := cfg.Web.Site; site != nil && len(cfg.Web.TrustedProxies) > 0 {
