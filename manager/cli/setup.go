@@ -103,7 +103,7 @@ func runSetup(cmd *cobra.Command, o setup.Options, dryRun, interactive bool) err
 	user := newInterview(cmd)
 	plan, err := machine.Plan(ctx, o)
 	if errors.Is(err, setup.ErrNoURL) && interactive {
-		if err = user.describeSite(&o); err == nil {
+		if err = user.describeSite(machine, &o); err == nil {
 			plan, err = machine.Plan(ctx, o)
 		}
 	}

@@ -73,8 +73,20 @@ func (i *interview) confirm(question string, byDefault bool) bool {
 }
 
 // describeSite asks for what the flags of a new site leave open.
-func (i *interview) describeSite(o *setup.Options) error {
+func (i *interview) describeSite(machine *setup.Machine, o *setup.Options) error {
 	s := o.Settings
+	for _, variable := range []string{"KIOSC_BACKUPS_DIR", "KIOSC_STORE"} { // from flags; before any response is lost
+		if err := machine.CheckBucket(s[variable], o.Environment); err != nil {
+			return fmt.Errorf("%s: %w", variable, err)
+		}
+	}
+	location := func(text string) error {
+		if err := machine.CheckBucket(text, o.Environment); err != nil {
+			return fmt.Errorf("%w. Enter another location, or press Ctrl+C and run setup with the AWS_ variables set",
+				err)
+		}
+		return nil
+	}
 	optional := func(string) error { return nil }
 	setting := func(variable, question, byDefault string, check func(string) error) {
 		if s[variable] == "" {
@@ -117,8 +129,8 @@ func (i *interview) describeSite(o *setup.Options) error {
 		setting("KIOSC_APP_DOMAIN", "Wildcard domain for apps (optional; otherwise they get a second port)", "",
 			optional)
 	}
-	setting("KIOSC_BACKUPS_DIR", "Directory or s3:// URL for backups", setup.DefaultBackupsDir, optional)
-	setting("KIOSC_STORE", "Directory or s3:// URL for snapshots and images (optional)", "", optional)
+	setting("KIOSC_BACKUPS_DIR", "Directory or s3:// URL for backups", setup.DefaultBackupsDir, location)
+	setting("KIOSC_STORE", "Directory or s3:// URL for snapshots and images (optional)", "", location)
 	o.NoAgent = o.NoAgent || !i.confirm("Run apps on this machine?", true)
 	if i.canceled {
 		return errSetupCanceled
