@@ -17,6 +17,7 @@ func (m *Manager) facts() (checks.Facts, error) {
 		Certificate: m.certificate != nil,
 		// With ACME, the self-signed certificate is a fallback, which has its own warning.
 		SelfSigned:         m.certificate != nil && m.acme == nil && m.certificate.IsSelfSigned(),
+		AwaitsACME:         m.acme.Pending() && m.certificate != nil && m.certificate.IsSelfSigned(),
 		Proxied:            len(web.TrustedProxies) > 0,
 		SeparateOrigin:     m.appOrigin.Enabled(),
 		Subdomains:         web.Apps != nil,

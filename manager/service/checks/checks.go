@@ -44,6 +44,8 @@ type Facts struct {
 	Certificate, SelfSigned, Proxied bool
 	SeparateOrigin, Subdomains       bool
 	MailServer                       bool
+	// AwaitsACME is set while a self-signed certificate stands in for one from ACME.
+	AwaitsACME bool
 	// Backups and Store are empty if there is no schedule, or the store is unavailable.
 	Backups, Store Location
 	// StoreChecked is false until the manager has looked for the store. StoreNeeded is false if nothing uses it.

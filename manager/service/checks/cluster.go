@@ -68,11 +68,14 @@ func (v *survey) load() (err error) {
 }
 
 func (v *survey) nodes() error {
-	voters, ready := 0, 0
+	voters, votersDown, ready := 0, 0, 0
 	for i := range v.Cluster.Nodes {
 		n := &v.Cluster.Nodes[i]
 		if n.Voter {
 			voters++
+			if n.Health == string(state.Down) {
+				votersDown++
+			}
 		}
 		if isHost(n) && n.Health == string(state.Ready) && n.Availability != string(state.Draining) {
 			ready++
@@ -82,6 +85,10 @@ func (v *survey) nodes() error {
 	if voters < redundantVoters {
 		v.fail("single-manager", nodesPage, "The site has fewer than three voting managers, so it does not survive "+
 			"the loss of one.", strconv.Itoa(voters))
+	} else if v.leaderless {
+		v.unknown(needsLeader, "single-manager")
+	} else if voters-votersDown-1 <= voters/2 { // node-down reports the failure
+		v.unknown("A voting manager is down, so the site may not survive the loss of another.", "single-manager")
 	}
 	if v.leaderless { // only the leader hears from Docker hosts
 		v.unknown(needsLeader, "node-down", "docker-hosts", "node-health", "node-setup", "disk-space", "clock",

@@ -74,6 +74,8 @@ func (v *survey) setup() error {
 	}
 	if f.SelfSigned && !f.Proxied { // a reverse proxy has its own certificate
 		v.fail("tls-self-signed", "", "The TLS certificate is self-signed, so browsers show a warning.")
+	} else if f.AwaitsACME && !f.Proxied { // web-certificate reports the failure
+		v.unknown("Browsers get a self-signed certificate until ACME has issued one.", "tls-self-signed")
 	}
 	if !f.MailServer {
 		v.fail("mail-server", "", "This site has no mail server, so notifications and invitations are not emailed.")

@@ -198,6 +198,20 @@ func (c *Manager) Warnings(now time.Time) (list []msg.Text) {
 	return list
 }
 
+// Pending reports whether a name has no certificate yet. It is false for a nil Manager.
+func (c *Manager) Pending() bool {
+	if c == nil {
+		return false
+	}
+	v := c.now()
+	for _, name := range c.cfg.Names {
+		if v.shown[name] == nil {
+			return true
+		}
+	}
+	return false
+}
+
 // whyNot leads to what the CA has said.
 const whyNot msg.Text = "Run \"kiosc task run " + TaskName + "\" to retry and see the error."
 
