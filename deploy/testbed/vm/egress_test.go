@@ -98,6 +98,14 @@ func (s *site) testEgress(t *testing.T) {
 	}
 	// Debian's nftables.conf has flushed Docker's rules too.
 	s.awaitFirewallProblem(t, "systemctl restart docker")
+	fresh := s.startApp(t, s.uuid(t, "kiosc project create Fresh --owner admin"), "App", "app", "--max-retries 0")
+	eventually(t, func() error {
+		if app, err := s.app(fresh); !strings.Contains(text(app.Reason), "systemctl restart docker") {
+			return fmt.Errorf("a start that needs a new network is %q (%s): %v", app.State, text(app.Reason), err)
+		}
+		return nil
+	})
+	s.run(t, "kiosc app rm "+fresh)
 	reconfigure("systemctl restart docker")
 	s.awaitAllowed(t, sender)
 	s.awaitHealthy(t)

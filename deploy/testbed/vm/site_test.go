@@ -146,6 +146,13 @@ func (g *guest) failedChecks(t *testing.T) ([]check, int) {
 	}), r.code
 }
 
+func codes(checks []check) (all []string) {
+	for _, c := range checks {
+		all = append(all, c.Code)
+	}
+	return all
+}
+
 // oneMachine are the checks that need a second machine, a mail server or a DNS zone.
 var oneMachine = []string{"single-manager", "backups-local", "store-local", "mail-server", "app-subdomains"}
 

@@ -4,6 +4,7 @@ package vm_test
 
 import (
 	"net/http"
+	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -62,18 +63,14 @@ func TestUpgrade(t *testing.T) {
 	s.awaitAllowed(t, sender)
 	require.Zero(t, s.forbiddenPackets(t))
 
-	// Setup adds what is missing, and imposes no policy on a site that is in use.
+	// Setup adds what is asked for, and imposes no policy on a site that is in use.
 	s.run(t, "kiosc setup")
-	require.Contains(t, s.run(t, settings), "KIOSC_TLS_KEY=/etc/kiosc/key.pem")
+	require.Equal(t, settingsBefore, s.run(t, settings))
+	s.run(t, "kiosc setup --backups-dir /var/backups/kiosc")
+	require.Subset(t, strings.Split(s.run(t, settings), "\n"), strings.Split(settingsBefore, "\n"))
 	failed, _ := s.failedChecks(t)
 	require.Contains(t, codes(failed), "image-allow-list")
-	require.NotContains(t, codes(failed), "backups")
+	require.NotContains(t, codes(failed), "backup-schedule")
+	require.NotContains(t, codes(failed), "backup-age")
 	s.awaitApp(t, notes)
-}
-
-func codes(checks []check) (all []string) {
-	for _, c := range checks {
-		all = append(all, c.Code)
-	}
-	return all
 }
