@@ -28,11 +28,7 @@ func TestASessionWithEveryManager(t *testing.T) {
 	eventually(t, "three sessions", func() bool { return len(agent.conns.all()) == 3 })
 
 	// That the first has an address of its own is no reason to end the session by the other.
-	eventually(t, "the first manager found at its own address, too", func() bool {
-		agent.conns.mu.Lock()
-		defer agent.conns.mu.Unlock()
-		return agent.conns.ids[a.addr] == "a"
-	})
+	eventually(t, "the first manager's own address needs no dial", func() bool { return agent.conns.redundant(a.addr) })
 	for range 3 { // looks at what to dial, of which the first two are over then
 		agent.conns.changed <- struct{}{}
 	}
