@@ -115,8 +115,7 @@ func (s *site) testEgress(t *testing.T) {
 	reconfigure(strings.Join(commands, "\n"))
 	s.awaitHealthy(t)
 
-	reconfigure("systemctl restart systemd-networkd nftables ufw docker")
-	reconfigure("systemctl restart docker")
+	reconfigure("systemctl restart systemd-networkd nftables; systemctl restart ufw docker")
 	s.awaitAllowed(t, sender)
 	s.awaitHealthy(t)
 	require.Zero(t, s.forbiddenPackets(t))

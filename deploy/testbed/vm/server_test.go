@@ -40,6 +40,7 @@ func TestServer(t *testing.T) {
 	t.Run("ConfigCheck", s.testConfigCheck)
 
 	s.importImages(t)
+	s.run(t, "kiosc settings set KIOSC_DOCKER_ACTION_MIN_DELAY=0")
 	s.run(t, "kiosc setup --allowed-images 'kiosc-test/*'")
 	project := s.uuid(t, "kiosc project create Lab --owner admin")
 	notes := s.startApp(t, project, "Notes", "appender", "--volumes notes:/data")
