@@ -199,6 +199,9 @@ func (p *Plan) chooseJoiningRole(given map[string]string, o Options) error {
 	}
 	if n.New = n.New || !n.member; n.member {
 		p.note("The %s has already joined a site, so the token was not used.", n.role)
+	} else if n == p.manager && given["KIOSC_STORE"] == "" && !n.has("KIOSC_STORE") {
+		p.note("Without --store, this manager does not share the site's content store, so snapshots and the image " +
+			"archive can become unavailable. Run \"kiosc store migrate\" first; see docs/backups.md#content-store.")
 	}
 	return err
 }

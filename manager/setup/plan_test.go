@@ -286,8 +286,9 @@ func TestPlan_JoinTakesTheRoleFromTheToken(t *testing.T) {
 	m.refuses(join(pki.RoleAgent, m.site()), "takes only")
 
 	o := join(pki.RoleManager, m.site())
-	_, changes = m.plan(o)
+	p, changes := m.plan(o)
 	require.Contains(t, changes, "Start kiosc-manager")
+	require.Contains(t, strings.Join(p.Notes, " "), "does not share the site's content store")
 	require.NotRegexp(t, "kiosc-agent|BOOTSTRAP|passphrase|password|egress", changes)
 	o.Settings["KIOSC_BACKUPS_DIR"] = m.backups
 	m.refuses(o, "same backup passphrase")
