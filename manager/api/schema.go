@@ -99,6 +99,7 @@ var releasedNames = map[string]string{
 	"Account":             "UserView",
 	"BulkOutcome":         "Outcome",
 	"BulkResult":          "Bulk",
+	"Check":               "SiteCheck", // its own name is taken
 	"CleanupResult":       "Swept",
 	"ContainerVersion":    "Version",
 	"DataMount":           "DataMountView",
